@@ -12,8 +12,8 @@ enum RecordingFormat {
     /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
     /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs. Format 9 has the records of format 8,
     /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
-    /// Format 12 has absences.
-    static let version: UInt32 = 12
+    /// Format 12 has absences. Format 13 has checkpoints of layout 13.
+    static let version: UInt32 = 13
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.

@@ -22,7 +22,7 @@ package struct TunedNode: Sendable {
         interval = (timing?.interval ?? glance.expected)?.seconds ?? 0
         timeout = first?.timeout.timeout?.seconds
         hasOwnRule = first?.origin.source == .job
-        coversHabit = first?.timeout.basis == .habit
+        coversHabit = first?.timeout.basis == .regularStall
     }
 
     /// The shortest timeout that the policies allow it.

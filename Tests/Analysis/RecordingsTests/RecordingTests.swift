@@ -207,11 +207,11 @@ import Testing
             #expect(!RecordingReader.isRecording(file))
         }
         var bytes = SegmentStart(.specimen()).bytes
-        bytes[8] = 13
+        bytes[8] = 14
         let newer = try scratch.file(holding: bytes)
         #expect(
             throws: RecordingError(
-                path: newer, reason: "unsupported recording format 13: this program reads formats 3 to 12")
+                path: newer, reason: "unsupported recording format 14: this program reads formats 3 to 13")
         ) { try RecordingReader.parts([newer]) }
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()

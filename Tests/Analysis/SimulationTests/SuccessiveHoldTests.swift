@@ -12,7 +12,8 @@ import Testing
         let detector = DetectorSpec.adaptive(.init(profile: NetworkProfile.any?.lateness))
         let settings = Simulation.Settings(
             detector: detector,
-            levels: [try Level(name: "suspect", policy: Policy(parsing: "mistakes=1/1h,within=4s"))], hold: HoldRule(),
+            levels: [try Level(name: "suspect", policy: Policy(parsing: "timeout=1050ms"))],
+            hold: HoldRule(),
             onClose: .intervals(2))
         let scenario = try Scenario(parsing: lines.joined(separator: "\n"), file: "cuts")
         let outcome = try Simulation(scenario, seed: 1).run(settings)

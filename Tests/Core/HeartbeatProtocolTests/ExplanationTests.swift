@@ -120,7 +120,7 @@ import Testing
         )
         #expect(
             sentence(.budgetInfeasible, shortfall: BudgetShortfall(mistakesPerHeartbeat: 0.004, possibleWithin: nil))
-                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One false suspicion in 250 heartbeats is likely. Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more false suspicions."
+                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One false suspicion in 250 heartbeats is likely. Silences of more than 129 intervals are too frequent: allow more false suspicions."
         )
         #expect(
             sentence(.budgetFeasible)

@@ -22,7 +22,7 @@ package struct ProfileFit: Sendable {
     package let rows: [Row]
 
     package static let estimator =
-        "shares of heartbeats by family, state and lateness of the adaptive detector; nodes weigh by their heartbeats, traces alike"
+        "shares of gaps by their lateness in intervals; nodes weigh by their heartbeats, traces alike"
     package static let horizons = [10, 100]
     private static let starts = 200
     /// One price and two budgets: one that can be verified within the first heartbeats, and the one that new nodes have by

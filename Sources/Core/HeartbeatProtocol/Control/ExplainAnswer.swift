@@ -75,7 +75,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var failure: String?
     /// Nil unless the node is a job.
     public var job: JobAnswer?
-    /// Sentences on a new pace, slow phases, and recurring stalls of the node; nil if none was learned.
+    /// Sentences on the node's recurring stalls, and on how it differs from its announcement; nil if none was learned.
     public var learned: [String]?
     /// In a cluster, what each detector says at the first level: a verdict, or why it has no vote.
     public var votes: [String: String]?

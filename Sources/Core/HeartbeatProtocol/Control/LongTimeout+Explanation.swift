@@ -14,10 +14,10 @@ extension LongTimeout {
             let ago = before.addingSaturated(silence).seconds.formattedDuration
             return "heartbeats stopped for \(length.seconds.formattedDuration) and returned \(ago) ago"
         case .longGaps(let count, let all):
-            return "\(count) of the last \(counted(all, "heartbeat")) came after a gap of two intervals or more"
+            return "about \(count) in \(counted(all, "heartbeat")) have come after a gap of two intervals or more"
         case .batches(let period):
             return "heartbeats arrive in batches, up to \(period.seconds.formattedDuration) apart"
-        case .habit: return "it covers silences that the node has had several times"
+        case .regularStall: return "it covers silences that the node has had several times"
         case .start: return "the node has just started, and announces no interval"
         case .slowDetector: return "the detector itself is late in reading heartbeats"
         case .fewHeartbeats(let count):
@@ -27,7 +27,7 @@ extension LongTimeout {
 
     private var outlook: String {
         if case .batches = cause { return "It is back to normal when they arrive one by one." }
-        if case .habit = cause { return "It is back to normal when Phi no longer expects them." }
+        if case .regularStall = cause { return "It is back to normal when Phi no longer expects them." }
         if case .start = cause { return "It is back to normal after the node's first step." }
         if case .slowDetector = cause { return "It is back to normal when the detector has caught up." }
         guard let heartbeatsLeft else { return "It stays long for more than \(Self.horizon) heartbeats." }

@@ -142,7 +142,7 @@ enum Explanation {
         case .shortfall:
             return "The node delivers less than a quarter of the heartbeats that it announces, "
                 + "so its timeout stays at \(timeout)."
-        case .rule, .minimum, .previous, .habit, .recentGaps:
+        case .rule, .minimum, .regularStall, .batches:
             return timeout == formatted(evidence.silence) ? nil : "Its timeout is \(timeout)."
         }
     }
@@ -228,7 +228,7 @@ enum Explanation {
         let likely = "One false suspicion in \(counted(heartbeatsPerMistake, "heartbeat")) is likely."
         guard let needed = shortfall.possibleWithin else {
             return
-                "\(likely) Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more false suspicions."
+                "\(likely) Silences of more than 129 intervals are too frequent: allow more false suspicions."
         }
         // Rounded up, and in the notation of policies, so that it can be used as it is.
         let unit = needed < 10_000_000_000 ? 1e7 : 1e9  // ns

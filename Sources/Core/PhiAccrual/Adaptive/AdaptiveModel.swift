@@ -1,412 +1,219 @@
 import BinaryCoding
 
-/// The default detector. It learns which of three ways to predict the next heartbeat fits a node, and how late
-/// heartbeats come relative to that prediction.
+/// The default detector. It fits one distribution to a node's gaps, computes φ from it, and suspects the node when φ reaches a threshold.
 ///
-/// A `Family` defines the expected arrival, the unit of lateness, and which states of the recent past it distinguishes.
-/// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
-/// one family. `docs/internals/arithmetic.md` derives the formulas.
+/// A model must follow a node that changes, and must not learn from its outages. It could classify each gap, and start anew when
+/// the node has changed. But any such decision can be wrong, and a wrong one can last for ever. So this model freezes nothing, and
+/// never starts anew. It has three parts, which learn a little from every gap, and forget by themselves:
 ///
-/// `GapClassifier` says what each gap is. If it finds a new pace, the model starts anew, and only the node's `Habits` and its
-/// `Contract` outlast that.
+/// 1. `Pace` has the interval and the longest recent gap. They say when the next heartbeat is due, and in which unit it is late.
+/// 2. `LatenessHistogram` counts how late the heartbeats were in that unit. `GapDistribution` is fitted to it, and gives φ.
+/// 3. `RegularStalls` has the long gaps that are too rare for the histogram, but certain to come again.
+///
+/// `AdaptiveLevel` chooses a threshold on the distribution, and `TimeoutBounds` keeps the timeout within the policy and the `Contract`.
+/// `docs/internals/arithmetic.md` has all formulas, and `tools/reference/adaptive.py` is a short implementation of them.
 package struct AdaptiveModel: ArrivalModel {
-    package static let usesPolicy = true
+    package typealias Threshold = TimeoutRule
+    package typealias LevelState = AdaptiveLevel
+    package typealias GroupState = GroupLateness
 
-    // Times are in nanoseconds. The order leaves little padding.
-    private(set) var tables = LatenessHistograms()
-    private(set) var drift = SequenceDrift()
-    private(set) var flags = ModelFlags()
-    private(set) var observed: UInt32 = 0
-    private(set) var habits = Habits()
-    /// The interval in which lateness is counted. It is frozen after `unitGaps` gaps: a unit that moves blurs every
-    /// bucket.
-    private(set) var unit: Float = 0
-    private var meanGap: Float = 0
-    /// Moving mean of the difference between a gap and the mean gap.
-    private var deviation: Float = 0
-    /// Moving mean of the time by which gaps exceed the unit. It is large during a burst of lateness.
-    private var excess: Float = 0
-    private(set) var peaks = RecentPeaks()
-    private var classifier = GapClassifier()
-    /// The unit before the node last changed its pace without announcing it; 0 if it never did.
-    private(set) var formerUnit = ShortFloat.zero
+    /// The number of gaps that the model has learned from.
+    package private(set) var samples = 0
+    private(set) var stalls = RegularStalls()
     private(set) var contract = Contract()
-    private(set) var heartbeatsSinceChoice: UInt8 = 0
+    private(set) var pace = Pace()
+    /// The serial number that the node's group gave to its last long gap.
+    private var lastLongGap: UInt16 = 0
+    /// How many silences the node has shared with others since its last ordinary gap.
+    private var sharedSilences: UInt8 = 0
+    private(set) var histogram = LatenessHistogram()
 
-    /// Number of gaps after which the unit is frozen. A unit that follows the node all the time makes timeouts much longer.
-    private static let unitGaps: UInt32 = 64
-    /// Number of observed steps that an assumed interval counts as. More weight gains nothing on recordings, and a wrong
-    /// announcement would last longer.
-    private static let assumedSteps: UInt16 = 4
-    /// Heartbeats that arrive within this time of the first one may have been delivered together, and say nothing about an
-    /// interval that is not known.
-    private static let shortestHistory: Float = 100_000_000  // ns
-    private static let longestInterval: Float = 1e18  // ns
-    private static let volatilityRate: Float = 0.05
-    /// The most that one gap counts for in a moving mean, in intervals. So no outage shows for more than a hundred heartbeats.
-    static let maxSurprise: Float = 8
+    /// A threshold changes slowly, so a node with this many gaps chooses it only once in as many gaps, and after each late heartbeat.
+    private static let gapsPerChoice = 32
+    /// This many shared silences in a row are taken for failures of the network, and further ones for the pace of the whole group.
+    private static let maxSharedSilences: UInt8 = 2
 
     package init(_ parameters: Parameters) {}
 
     // MARK: Learning
 
+    package mutating func observe(_ arrival: Arrival, in group: inout GroupLateness) {
+        // The first step of a life includes the time to load. It gives an interval to a node that has none, and is no lateness.
+        guard pace.isKnown, !contract.isStarting else {
+            skip(arrival)
+            guard !pace.isKnown else { return }
+            pace.observe(arrival, announced: contract.announced, isForeseen: false)
+            if pace.isKnown { samples += 1 }
+            return
+        }
+        contract.noteDelivery(arrival)
+        let isPartOfBatch = arrival.length < pace.interval / 2
+        if !isPartOfBatch { sharedSilences = 0 }
+        learn(arrival, in: &group)
+    }
+
+    private mutating func learn(_ arrival: Arrival, in group: inout GroupLateness) {
+        let isLong = pace.isLong(arrival.length)
+        let bucket = LatenessHistogram.bucket(of: pace.lateness(of: arrival.length))
+        if !isLong {
+            histogram.countGap(inBucket: bucket)
+            group.countGap(inBucket: bucket)
+        } else if !pace.wasLastGapLong {
+            // Long gaps in a row count once. They are one event, such as a change of pace.
+            histogram.countGap(inBucket: bucket)
+            group.countLongGap(inBucket: bucket, lastOfNode: &lastLongGap)
+        }
+        stalls.observe(arrival, isLong: isLong && !contract.fallsShort)
+        pace.observe(arrival, announced: contract.announced, isForeseen: stalls.wasLastGapForeseen)
+        if let period = contract.continuePeriod(with: arrival) { pace.limit(to: period, announced: contract.announced) }
+        samples += 1
+    }
+
+    package mutating func skip(_ arrival: Arrival) {
+        contract.noteStep(isMoment: arrival.length < Pace.moment)
+        pace.restartSchedule()
+    }
+
+    package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupLateness) {
+        // A network that fails does not make a sender miss its own times.
+        if !arrival.isSentOnSchedule { contract.noteDelivery(arrival) }
+        guard pace.isKnown, !contract.isStarting else { return }
+        if sharedSilences == Self.maxSharedSilences {
+            learn(arrival, in: &group)
+        } else {
+            sharedSilences += 1
+        }
+    }
+
     package mutating func beginLife(interval: Int64) {
         contract.beginLife(hasInterval: interval > 0)
-        classifier.beginLife()
         begin(announcedInterval: interval)
     }
 
     package mutating func begin(announcedInterval: Int64) {
-        drift.begin()
-        if observed == 0, announcedInterval > 0 { assume(Float(announcedInterval)) }
-        classifier.beginSchedule()
+        pace.restartSchedule()
+        if samples == 0, announcedInterval > 0 { pace = Pace(interval: TimeSpan(wholeNanoseconds: announcedInterval)) }
     }
 
-    package mutating func skip(_ arrival: Arrival) {
-        contract.noteStep(isMoment: Float(arrival.gap) < Self.shortestHistory)
-        drift.begin()
-        peaks.note(1)
-        if unit > 0, let batch = classifier.skip(arrival, unit: unit), contradictsUnit(batch) { follow(batch) }
-    }
-
-    /// The unit changes in proportion, unless the announcement was only corrected to the pace that the node already has. The
-    /// histograms stay as they are.
     package mutating func announce(_ interval: Int64) {
         let former = contract.announced
-        contract.announce(Float(interval))
-        let announced = contract.announced
-        guard observed > 0, unit > 0, former > 0, announced > 0 else { return }
-        if unit.isWithin(factor: max(unit / former, former / unit), of: announced) { return }
-        let scaled = min(Self.longestInterval, max(1, unit * (announced / former)))
-        deviation *= scaled / unit
-        excess *= scaled / unit
-        drift.rescale(to: Double(scaled))
-        unit = scaled
-        meanGap = scaled
-        classifier.forgetPace()
-        formerUnit = .zero
-        habits.forgetPhases()
-        flags.needsChoice = true
+        contract.announce(TimeSpan(wholeNanoseconds: interval))
+        pace.follow(announcement: contract.announced, after: former)
     }
 
-    /// A new node assumes that its gaps vary as much as those of its group.
-    mutating func join(_ group: borrowing GroupHistograms) {
-        if observed == 0 { deviation = group.deviation * unit }
-    }
+    // MARK: φ
 
-    private mutating func assume(_ interval: Float) {
-        setInterval(Double(interval), weight: Self.assumedSteps)
-    }
+    @inline(always) var distribution: GapDistribution { GapDistribution(histogram, pace: pace, age: samples) }
 
-    private mutating func setInterval(_ interval: Double, weight: UInt16) {
-        (unit, meanGap) = (Float(interval), Float(interval))
-        drift.setInterval(interval, weight: weight)
-    }
+    package func phi(after silence: Int64) -> Double? { pace.isKnown ? distribution.phi(after: silence) : nil }
 
-    package mutating func observe(_ arrival: Arrival, in group: inout GroupState) {
-        guard unit > 0, !contract.isStarting else { return observeFirstStep(arrival, in: &group.tables) }
-        let gap = Float(arrival.gap)
-        contract.noteDelivery(arrival)
-        if !habits.isEmpty { habits.pass(arrival.gap) }
-        let kind = classifier.classify(arrival, unit: unit, &tables)
-        peaks.note(isForeseen(gap) ? 1 : gap / unit)
-        flags.wasFirstStep = false
-        flags.isWithheld = false
-        switch kind {
-        case .ordinary: learn(arrival, isHurried: false, in: &group.tables)
-        case .hurried: learn(arrival, isHurried: true, in: &group.tables)
-        case .ofBatches(let ended): learnBatches(arrival, after: ended, in: &group.tables)
-        case .newPace(let pace): startAnew(at: pace, after: arrival, in: &group.tables)
-        case .outage:
-            group.tables.noteUnconfirmed(gap: gap / unit)
-            drift.begin()
-            flags.isWithheld = true
-        case .behindOutage: flags.isWithheld = true
-        }
-    }
+    package var expectedGap: Int64? { pace.isKnown ? pace.mean.wholeNanoseconds : nil }
+    package var latenessOfLast: Int64 { pace.delay.wholeNanoseconds }
 
-    /// The first step of a life has the time to load. It gives an interval to a node that has none, and is no lateness otherwise.
-    @inline(never) private mutating func observeFirstStep(_ arrival: Arrival, in group: inout GroupHistograms) {
-        skip(arrival)
-        flags.wasFirstStep = true
-        flags.isWithheld = unit > 0
-        guard unit == 0 else { return }
-        meanGap += max(1, Float(arrival.gap))
-        guard meanGap >= Self.shortestHistory else { return }
-        setInterval(Double(arrival.gap) / Double(arrival.step), weight: 0)
-        classifier.noteFirstGap(arrival)
-        join(group)
-        learnInterval(arrival)
-    }
+    // MARK: Timeouts
 
-    /// Whether a long gap recurs regularly, and so does not mean that another one is near.
-    @inline(always) private func isForeseen(_ gap: Float) -> Bool {
-        guard gap >= 2 * unit else { return false }
-        return gap <= Habits.margin * batchPeriod ? true : habits.foresee(gap)
-    }
+    @inline(always) var bounds: TimeoutBounds { TimeoutBounds(pace: pace, contract: contract, hasGap: samples > 0) }
 
-    /// Whether hurried gaps are exceptions. An irregular sender has many, and its interval would come out too long without them.
-    private var isRegular: Bool { contract.announced > 0 || deviation < unit / 2 && classifier.isUnitConfirmed }
-
-    private mutating func learn(_ arrival: Arrival, isHurried: Bool, in group: inout GroupHistograms) {
-        tally(Double(arrival.gap), in: &group)
-        if isHurried, observed < Self.unitGaps, isRegular {
-            drift.begin()
-            return count()
-        }
-        let gap = Float(arrival.gap)
-        // Heartbeats that have waited make up for a late one, and are no shorter interval.
-        let shortestMean = isHurried ? min(meanGap, unit) : 0
-        meanGap += max(0.001, 1 / (Float(observed) + 1)) * min(Self.maxSurprise * unit, gap - meanGap)
-        meanGap = max(meanGap, shortestMean)
-        learnVolatility(gap)
-        learnInterval(arrival)
-    }
-
-    @inline(__always) private mutating func count() {
-        observed = observed == .max ? .max : observed + 1
-        if heartbeatsSinceChoice < .max { heartbeatsSinceChoice += 1 }
-    }
-
-    /// Between and within batches, no single gap says anything about the interval.
-    @inline(never) private mutating func learnBatches(
-        _ arrival: Arrival, after batch: DeliveryRuns.Batch?, in group: inout GroupHistograms
+    package mutating func updateLevels(
+        _ rules: Span<TimeoutRule>, _ levels: inout MutableSpan<AdaptiveLevel>, after arrival: Arrival?,
+        timestampUncertainty: Int64, in group: inout GroupLateness
     ) {
-        if let batch, contradictsUnit(batch) {
-            if !batch.interval.isWithin(factor: 2, of: unit) { forgetCounts(in: &group) }
-            follow(batch)
+        if samples == 0 { histogram = group.histogramForNewNode }
+        var bounds = bounds
+        guard pace.isKnown else {
+            for level in rules.indices {
+                levels[level].wait(for: bounds.timeoutWithoutInterval(atLevel: level, under: rules), because: .rule)
+            }
+            return
         }
-        tally(Double(arrival.gap), in: &group)
-        learnVolatility(Float(arrival.gap))
-        meanGap = unit
-        count()
-    }
-
-    /// Whether the unit of a new node was learned from the gaps within batches, or a batch shows a much slower pace.
-    private func contradictsUnit(_ batch: DeliveryRuns.Batch) -> Bool {
-        let isNew = Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats
-        guard isNew else { return batch.interval > 2 * unit }
-        return !batch.interval.isWithin(factor: PaceTest.tolerance, of: unit)
-    }
-
-    private mutating func follow(_ batch: DeliveryRuns.Batch) {
-        assume(min(Self.longestInterval, max(1, batch.interval)))
-        flags.needsChoice = true
-    }
-
-    /// What was counted so far was counted in a wrong unit.
-    private mutating func forgetCounts(in group: inout GroupHistograms) {
-        group.remove(tables)
-        tables = LatenessHistograms()
-        peaks = RecentPeaks()
-        drift = SequenceDrift()
-    }
-
-    /// The unit follows the average interval until it is frozen. An announced interval that the average bears out is the unit itself.
-    @inline(__always) private mutating func learnInterval(_ arrival: Arrival) {
-        count()
-        let isFrozen = observed > Self.unitGaps
-        drift.observe(
-            gap: Double(arrival.gap), step: arrival.step, count: observed, unit: unit,
-            givesUnit: !isFrozen)
-        guard !isFrozen else { return }
-        unit = max(1, Float(drift.interval))
-        if isAnnouncementRight(arrival) { unit = arrival.announcedInterval }
-    }
-
-    /// Whether the announced interval is a better unit than the average. A few retransmissions move the average by a fifth, and the
-    /// bounds of all timeouts would move with it. Without long gaps or send times, there is no reason to doubt the average.
-    private func isAnnouncementRight(_ arrival: Arrival) -> Bool {
-        if arrival.isSentOnSchedule { return unit.isWithin(factor: 2, of: arrival.announcedInterval) }
-        return unit.isWithin(factor: PaceTest.tolerance, of: arrival.announcedInterval) ? flags.hasLongGap : false
-    }
-
-    // `always` is binding. With `__always`, the compiler kept the call here and in `timeout`, and copied the model for the latter.
-    @inline(always) private mutating func tally(_ gap: Double, in group: inout GroupHistograms) {
-        let centre = drift.expectedGap
-        let scale = scale
-        let late = Float(gap - Double(unit))
-        // Not a loop over the families: what differs between them is then a constant.
-        let states: InlineArray<3, Int> = [state(of: .last), state(of: .schedule), state(of: .bursts)]
-        let buckets: InlineArray<3, Int> = [
-            Family.last.bucket(of: late / (Family.lastScale * unit), inState: states[0]),
-            Family.schedule.bucket(of: Float(gap - centre) / scale, inState: states[1]),
-            Family.bursts.bucket(of: late / scale, inState: states[2]),
-        ]
-        if late >= unit { flags.hasLongGap = true }
-        if late < unit ? true : group.admit(longGap: Float(gap) / unit, ofNodeWith: &tables) {
-            group.tally(buckets, states: states, deviation: min(Self.maxSurprise, deviation / unit))
-        }
-        tables.tally(buckets, centre: Float(centre) / unit, scale: scale / unit)
-    }
-
-    @inline(__always) private mutating func learnVolatility(_ gap: Float) {
-        let limit = Self.maxSurprise * unit
-        deviation += Self.volatilityRate * (min(abs(gap - meanGap), limit) - deviation)
-        excess += Self.volatilityRate * (min(max(0, gap - unit), limit) - excess)
-    }
-
-    // MARK: A node that changes
-
-    package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState) {
-        // A network that fails does not make a sender miss its own times.
-        if !arrival.isSentOnSchedule { contract.noteDelivery(arrival) }
-        guard unit > 0, !contract.isStarting, arrival.announcedInterval == 0 else { return }
-        if let pace = classifier.noteShared(arrival, unit: unit) {
-            startAnew(at: pace, after: arrival, in: &group.tables)
+        // The levels go from the least certain one to the most certain one.
+        for level in rules.indices {
+            let rule = rules[level]
+            bounds.enterLevel(under: rule)
+            let maximum = TimeSpan(wholeNanoseconds: bounds.maximum)
+            if rule.isBudget, let arrival {
+                levels[level].account(
+                    for: arrival, under: rule, pace: pace, age: samples, maximum: maximum, isOnlyLevel: rules.count == 1
+                )
+            }
+            if rule.needsChoice, levels[level].threshold == nil || isChoiceDue(after: arrival) {
+                chooseThreshold(of: &levels[level], under: rule, maximum: maximum)
+            }
+            let timeout = bounds.timeout(
+                learned: silenceAtThreshold(of: levels[level], under: rule), stalls: stalls, under: rule,
+                isYoung: levels[rule.isOrdered ? 0 : level].isYoung, timestampUncertainty: timestampUncertainty)
+            levels[level].wait(for: timeout.time, because: timeout.basis)
         }
     }
 
-    /// The model no longer fits. It becomes that of a new node that is assumed to have this pace.
-    @inline(never) private mutating func startAnew(
-        at pace: Float, after arrival: Arrival, in group: inout GroupHistograms
+    // The next functions change nothing in the model. They are `mutating`, because each call would otherwise copy the histogram.
+
+    @inline(always) private mutating func isChoiceDue(after arrival: Arrival?) -> Bool {
+        guard let arrival else { return false }
+        if samples < Self.gapsPerChoice { return true }
+        if samples.isMultiple(of: Self.gapsPerChoice) { return true }
+        return arrival.length > 2 * pace.interval
+    }
+
+    @inline(never) private mutating func chooseThreshold(
+        of level: inout AdaptiveLevel, under rule: TimeoutRule, maximum: TimeSpan
     ) {
-        var fresh = AdaptiveModel(Parameters())
-        fresh.assume(min(Self.longestInterval, max(1, pace)))
-        fresh.formerUnit = ShortFloat(unit)
-        fresh.contract = contract
-        fresh.habits = habits
-        fresh.habits.notePace(fresh.unit, after: unit, announced: arrival.announcedInterval)
-        fresh.classifier = classifier
-        fresh.classifier.forgetPace()
-        fresh.classifier.noteStep(arrival)
-        fresh.flags.hasStartedAnew = true
-        group.remove(tables)
-        fresh.join(group)
-        fresh.count()
-        self = fresh
+        level.chooseThreshold(on: distribution, under: rule, pace: pace, age: samples, maximum: maximum)
     }
 
-    /// Whether the levels must start anew too. It is true only once for each new start.
-    @inline(__always) mutating func takeNewStart() -> Bool {
-        guard flags.hasStartedAnew else { return false }
-        flags.hasStartedAnew = false
-        return true
+    /// The silence at which φ reaches a level's threshold, in nanoseconds.
+    @inline(always) private mutating func silenceAtThreshold(of level: AdaptiveLevel, under rule: TimeoutRule) -> Int64
+    {
+        if case .phi(let fixed) = rule.rule { return silence(untilPhi: fixed) }
+        return pace.silence(until: Double(level.threshold ?? 0))
     }
 
-    /// Remembers a gap that is longer than the first level's minimum timeout.
-    @inline(never) mutating func noteStall(_ gap: Int64, under rules: Span<TimeoutRule>) {
-        let minimum = rules[0].minimum(unit: interval(under: rules[0]), isYoung: true, hasGap: true)
-        guard gap > minimum, !flags.wasFirstStep, !contract.fallsShort else { return }
-        let price = Float(rules[0].price ?? TimeoutRule.defaultPrice)
-        habits.noteStall(of: Float(gap), minimum: Float(minimum), unit: unit, price: price)
+    @inline(never) private mutating func silence(untilPhi threshold: Double) -> Int64 {
+        distribution.silence(untilPhi: threshold)
     }
 
-    // MARK: What levels build on
-
-    var isExpecting: Bool { unit > 0 }
-    /// The current mean gap in nanoseconds.
-    var expectedInterval: Double { Double(meanGap) }
-    /// Scale of lateness in nanoseconds for `schedule` and `bursts`: the geometric mean of interval and deviation.
-    @inline(__always) var scale: Float { (max(deviation, 3e-3 * unit) * unit).squareRoot() }
-
-    @inline(__always) private func scale(of family: Family) -> Float {
-        family == .last ? Family.lastScale * unit : scale
-    }
-
-    /// The next heartbeat that comes while no other waits is followed by a choice.
-    mutating func postponeChoice() { flags.needsChoice = true }
-    mutating func choiceIsMade() { (heartbeatsSinceChoice, flags.needsChoice) = (0, false) }
-
-    /// The time between batches of heartbeats, in nanoseconds; 0 if they arrive one by one.
-    var batchPeriod: Float { classifier.batchPeriod }
-    /// The learned interval in nanoseconds. For a node with phases, it is that of the slow ones.
-    @inline(__always) var interval: Float { habits.slowPace.value > unit ? habits.slowPace.value : unit }
-
-    /// The state of a family that applies to the next heartbeat.
-    @inline(__always) private func state(of family: Family) -> Int {
-        switch family {
-        case .last: return 0
-        case .schedule:
-            let lateness = drift.lateness / max(drift.surprise, .leastNormalMagnitude)
-            return family.firstState + 2 - (lateness < -1 ? 1 : 0) - (lateness < 1.5 ? 1 : 0)
-        case .bursts:
-            // The boundaries are powers of four, from 1/64 to 4.
-            let share = excess / unit
-            let step = share < 0.0156 ? 0 : share < 0.0625 ? 1 : share < 0.25 ? 2 : share < 1 ? 3 : share < 4 ? 4 : 5
-            return family.firstState + step
-        }
-    }
-
-    /// The timeout of a choice, in nanoseconds after the last arrival.
-    @inline(always) func timeout(_ choice: TimeoutChoice) -> Int64 {
-        let lateness = choice.lateness(inState: state(of: choice.family))
-        let timeout = centre(of: choice.family) + Double(lateness * scale(of: choice.family))
-        return Int64(saturatingRoundedUp: max(0, timeout))
-    }
-
-    // MARK: Suspicion
-
-    package func phi(after silence: Int64) -> Double? {
-        isExpecting ? suspicion.phi(after: Double(max(0, silence))) : nil
-    }
+    /// True if more than a tenth of the counted gaps end in later buckets than the silence. That needs no fit.
     package mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
-        guard isExpecting else { return false }
-        let (unit, scale) = (Double(unit), Double(scale))
-        return SuspicionCurve.isSurelyBelowOne(after: Double(max(0, silence)), &tables, unit: unit, scale: scale)
+        guard pace.isKnown else { return false }
+        let lateness = (TimeSpan(wholeNanoseconds: silence) - pace.interval) / pace.scale
+        let later = histogram.count(fromBucket: LatenessHistogram.bucket(of: lateness) + 1)
+        let counted = later - 2 * GapDistribution.gapsInTail
+        return counted > (histogram.total + GapDistribution.punctualPriorGaps) / 10
     }
-    var suspicion: SuspicionCurve { SuspicionCurve(tables, unit: Double(unit), scale: Double(scale)) }
-
-    @inline(__always) package var expectedGap: Int64? { isExpecting ? Int64(saturating: expectedInterval) : nil }
-    package var samples: Int { Int(observed) }
 }
 
 // MARK: Stored state
 
 extension AdaptiveModel {
-    /// Changes also when families or buckets change.
+    /// `StateLayout` says which layout the model has.
     package static let stateVersion = "adaptive/2"
 
     package func write(to writer: inout BinaryWriter) {
-        writer.write(tables)
-        writer.write(drift)
-        writer.write(classifier)
-        for number in [unit, meanGap, deviation, excess] { writer.write(number) }
-        writer.write(observed)
-        writer.write(heartbeatsSinceChoice)
-        for flag in [flags.needsChoice, flags.hasLongGap] { writer.write(flag) }
-        writer.write(formerUnit)
-        writer.write(habits)
-        writer.write(peaks)
+        writer.write(samples)
+        writer.write(pace)
+        writer.write(histogram)
+        writer.write(stalls)
         writer.write(contract)
+        writer.write(lastLongGap)
+        writer.write(sharedSilences)
     }
 
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
-        tables = try reader.state()
-        drift = try reader.state()
-        guard reader.layout >= StateLayout.contract else {
-            try readRest(ofEarlierLayout: &reader)
+        guard reader.layout >= StateLayout.oneHistogram else {
+            let former = try FormerModel(from: &reader)
+            samples = former.samples
+            pace = former.pace
+            histogram = former.histogram
+            stalls = former.stalls
+            contract = former.contract
             return
         }
-        classifier = try reader.state()
-        try readAverages(from: &reader)
-        flags.hasLongGap = try reader.bool()
-        formerUnit = try reader.state()
-        habits = try reader.state()
-        peaks = try reader.state()
+        samples = try reader.tally()
+        pace = try reader.state()
+        histogram = try reader.state()
+        stalls = try reader.state()
         contract = try reader.state()
-    }
-
-    private mutating func readAverages(from reader: inout BinaryReader) throws(CorruptData) {
-        unit = try reader.magnitude()
-        meanGap = try reader.magnitude()
-        deviation = try reader.magnitude()
-        excess = try reader.magnitude()
-        // Earlier layouts also have older values of these two.
-        if reader.layout < StateLayout.paces { for _ in 0..<2 { _ = try reader.magnitude() } }
-        observed = try reader.integer()
-        heartbeatsSinceChoice = try reader.integer()
-        flags.needsChoice = try reader.bool()
-    }
-
-    private mutating func readRest(ofEarlierLayout reader: inout BinaryReader) throws(CorruptData) {
-        let paceTest = try PaceTest(from: &reader)
-        try readAverages(from: &reader)
-        let former = try FormerModel(from: &reader, unit: unit, observed: observed)
-        classifier = GapClassifier(former.runs, paceTest, lastOutage: former.lastOutage)
-        flags.hasLongGap = former.hasLongGap
-        formerUnit = former.formerUnit
-        habits = former.habits
-        peaks = .unknown
+        lastLongGap = try reader.integer()
+        sharedSilences = try reader.integer(in: 0...Self.maxSharedSilences)
     }
 }

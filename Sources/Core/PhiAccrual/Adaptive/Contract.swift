@@ -7,24 +7,41 @@ import BinaryCoding
 /// has announced and what has arrived, and bounds what the model has learned:
 ///
 /// - A node whose heartbeats arrive at its announced interval, or sooner, never times out.
+/// - A freeze beyond the maximum timeout is suspected each time, because the maximum is counted in the interval that the node has proven.
 /// - A node *falls short* if it delivers less than a quarter of what it announces, and of what it once delivered. Nothing that was
 ///   learned then lengthens its timeouts. So its silences are suspected, and the usual rules make an incident of them.
 /// - Without an announced interval, the first step of each life has the allowance of a start.
+/// - Once a node has kept one pace for 300 heartbeats and for an hour, nothing from before lifts its timeout above the maximum for that pace.
 ///
-/// It applies to the rules that `TimeoutRule.isUnderContract` names. A stated maximum still wins. Times are nanoseconds.
+/// The last rule holds for every policy, and the others for those that `TimeoutRule.isUnderContract` names. A stated maximum still wins.
 struct Contract: Sendable {
+    private var period = Period()
     /// By how many proven intervals the recent gaps have exceeded `slowest`, up to `maxDeficit`. This is a cumulative sum test.
     private var deficit: Float = 0
     /// 0 if the node announces no interval.
-    private(set) var announced: Float = 0
+    private(set) var announced = TimeSpan.zero
     /// The shortest interval that the node has kept for a whole round, but at least the announced one; 0 before the first round.
-    private(set) var proven: Float = 0
+    private(set) var proven = TimeSpan.zero
     private var longestOfRound = ShortFloat.zero
     /// How far the present round has come. It ends at `.max`.
     private var progress: UInt16 = 0
     /// One bit for each of the last gaps, which is set if heartbeats were lost in it.
     private var losses: UInt8 = 0
     private var standing = Standing.running
+
+    /// The gaps of a period that is long both in heartbeats and in time.
+    ///
+    /// A period is slightly less than half of 300 heartbeats and an hour. So one whole period lies within any such stretch, and its gaps
+    /// then limit the model's interval and peak.
+    struct Period: Sendable {
+        fileprivate var nanoseconds: Int64 = 0
+        fileprivate var gaps: UInt32 = 0
+        fileprivate(set) var longestGap = TimeSpan.zero
+
+        private var duration: TimeSpan { TimeSpan(wholeNanoseconds: nanoseconds) }
+        var meanGap: TimeSpan { duration / Float(gaps) }
+        fileprivate var isComplete: Bool { gaps >= 144 && duration >= .seconds(29 * 60) }
+    }
 
     private enum Standing: UInt8 {
         // Stored.
@@ -51,21 +68,28 @@ struct Contract: Sendable {
     /// Whether heartbeats were lost in several of the last eight gaps.
     var isLossy: Bool { losses.nonzeroBitCount > 1 }
 
-    /// The interval in which the minimum and the maximum timeout are counted.
-    @inline(__always) func interval(learned: Float) -> Float {
-        let isTooSlow = proven > 0 && learned > Self.slowest * proven
+    /// The interval in which the bounds that a policy states are counted.
+    @inline(__always) func interval(learned: TimeSpan) -> TimeSpan {
+        let isTooSlow = proven > .zero && learned > Self.slowest * proven
         return fallsShort || isTooSlow ? proven : max(learned, announced)
     }
 
+    /// The interval in which a default maximum is counted. Frequent freezes lengthen the learned interval, but not this one.
+    @inline(__always) func intervalOfMaximum(learned: TimeSpan) -> TimeSpan {
+        proven > .zero ? min(proven, interval(learned: learned)) : interval(learned: learned)
+    }
+
     /// The timeout that covers a heartbeat at the announced interval, with a little jitter.
-    @inline(__always) var shortestTimeout: Float { Family.lastScale * announced }
+    @inline(__always) var shortestTimeout: TimeSpan { 1.05 * announced }
 
     // MARK: What the node does
 
     /// What the node has proven under another announcement no longer binds it.
-    mutating func announce(_ interval: Float) {
-        let staysStarting = isStarting && interval == 0
+    mutating func announce(_ interval: TimeSpan) {
+        let staysStarting = isStarting && interval == .zero
+        let presentPeriod = period
         self = Contract()
+        period = presentPeriod
         announced = interval
         if staysStarting { standing = .starting }
     }
@@ -89,18 +113,26 @@ struct Contract: Sendable {
     /// A gap has ended that may be the node's own doing: it had no pause, restart, or trouble of the detector.
     @inline(__always) mutating func noteDelivery(_ arrival: Arrival) {
         losses = losses << 1 | (arrival.step > 1 && arrival.mayFollowLoss ? 1 : 0)
-        guard announced > 0 else { return }
-        let gap = Float(arrival.gap)
-        if proven > 0, deficit > 0 || gap > Self.slowest * proven { weigh(arrival) }
+        guard announced > .zero else { return }
+        let gap = arrival.length
+        if proven > .zero, deficit > 0 || gap > Self.slowest * proven { weigh(arrival) }
         if proven != announced, !arrival.isCatchingUp { continueRound(with: gap) }
     }
 
+    /// Adds a gap that the model has learned to the present period, and returns the period if that completes it.
+    @inline(__always) mutating func continuePeriod(with arrival: Arrival) -> Period? {
+        period.nanoseconds = period.nanoseconds.addingSaturated(arrival.gap)
+        period.longestGap = max(period.longestGap, arrival.length)
+        if period.gaps < .max { period.gaps += 1 }
+        return period.isComplete ? exchange(&period, with: Period()) : nil
+    }
+
     @inline(never) private mutating func weigh(_ arrival: Arrival) {
-        let intervals = Float(arrival.gap) / proven
+        let intervals = arrival.length / proven
         // After a freeze, senders up to version 0.5.0 send the number that they missed, and at once the present one.
         if arrival.step > 1, intervals < 1, !arrival.isSentOnSchedule { return }
         let lost = arrival.mayFollowLoss ? Float(arrival.step - 1) : 0
-        let excess = intervals - Self.slowest * (1 + Self.weightOfLost * lost)
+        let excess = intervals - Self.slowest * (arrival.worth + Self.weightOfLost * lost)
         deficit += min(excess, Self.maxDeficit / Self.slowest)
         deficit = min(max(0, deficit), Self.maxDeficit)
         if deficit == Self.maxDeficit { standing = .fallingShort }
@@ -108,17 +140,18 @@ struct Contract: Sendable {
     }
 
     /// The longest gap of a round counts, and not the mean, which an irregular sender would undercut by chance.
-    @inline(never) private mutating func continueRound(with gap: Float) {
-        longestOfRound = ShortFloat(max(gap, longestOfRound.value))
+    @inline(never) private mutating func continueRound(with gap: TimeSpan) {
+        longestOfRound = ShortFloat(max(gap.nanoseconds, longestOfRound.value))
         // Short gaps count only in part, so that a burst or a queue that drains proves nothing.
-        let wholeGap = max(announced / PaceTest.tolerance, proven / Self.slowest)
+        let wholeGap = max(announced / Pace.tolerance, proven / Self.slowest)
         let share = min(1, gap / wholeGap) / Self.round
         progress = UInt16(clamping: Int(progress) + Int((share * Float(UInt16.max)).rounded(.up)))
         guard progress == .max else { return }
-        if longestOfRound.value <= PaceTest.tolerance * announced {
+        let longest = TimeSpan(nanoseconds: longestOfRound.value)
+        if longest <= Pace.tolerance * announced {
             proven = announced
-        } else if proven == 0 || longestOfRound.value < proven {
-            proven = longestOfRound.value
+        } else if proven == .zero || longest < proven {
+            proven = min(longest, .longest)
         }
         longestOfRound = .zero
         progress = 0
@@ -127,15 +160,25 @@ struct Contract: Sendable {
 
 extension Contract: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        for number in [deficit, announced, proven] { writer.write(number) }
+        writer.write(deficit)
+        for time in [announced, proven] { writer.write(time) }
         writer.write(longestOfRound)
         writer.write(progress)
         for byte in [losses, standing.rawValue] { writer.write(byte) }
+        writer.write(period.nanoseconds)
+        writer.write(period.gaps)
+        writer.write(period.longestGap)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
+        try self.init(withoutPeriodFrom: &reader)
+        period.nanoseconds = try reader.integer(in: 0...(.max))
+        period.gaps = try reader.integer()
+        period.longestGap = try reader.state()
+    }
+    init(withoutPeriodFrom reader: inout BinaryReader) throws(CorruptData) {
         deficit = try reader.float(in: 0...Self.maxDeficit)
-        announced = try reader.magnitude()
-        proven = try reader.magnitude()
+        announced = try reader.state()
+        proven = try reader.state()
         longestOfRound = try reader.state()
         progress = try reader.integer()
         losses = try reader.integer()

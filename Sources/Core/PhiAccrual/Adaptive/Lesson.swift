@@ -1,9 +1,5 @@
-/// What a model has learned about the way in which its node changes. Times are nanoseconds.
+/// What a model has learned about its node, beyond the distribution of its gaps. Times are nanoseconds.
 package enum Lesson: Hashable, Sendable {
-    /// The model started anew at another pace, this many heartbeats ago.
-    case newPace(Int64, former: Int64, heartbeats: Int)
-    /// The node has slowed down to this pace several times, and is expected to do so again within `timeLeft`.
-    case slowPhases(pace: Int64, count: Int, timeLeft: Int64)
     /// The first level's timeout covers these stalls, and the next one is expected within `timeLeft`.
     case coveredStalls(length: Int64, count: Int, timeLeft: Int64)
     /// The first level's policy does not let its timeout cover these stalls, which would take `neededTimeout`.
@@ -19,41 +15,35 @@ package enum Lesson: Hashable, Sendable {
 }
 
 extension AdaptiveModel {
-    private func time(_ nanoseconds: Float) -> Int64 { Int64(saturating: Double(nanoseconds)) }
-
-    /// How the node's heartbeats differ from what it announces; nil if they do not.
-    private func lessonOfContract(under rule: TimeoutRule) -> Lesson? {
-        let announced = contract.announced
-        if rule.isUnderContract, contract.fallsShort {
-            return .shortfall(announced: time(announced), proven: time(contract.proven))
-        }
-        if contract.isLossy { return .lossyLink }
-        guard announced > 0, !unit.isWithin(factor: PaceTest.tolerance, of: announced) else { return nil }
-        if unit < announced {
-            return rule.isUnderContract ? .soonerThanAnnounced(announced: time(announced), pace: time(unit)) : nil
-        }
-        return contract.proven == contract.announced
-            ? nil : .wrongAnnouncement(announced: time(announced), pace: time(unit))
-    }
-
     package func lessons(under rule: TimeoutRule, timeout: Int64) -> [Lesson] {
         var lessons = lessonOfContract(under: rule).map { [$0] } ?? []
         // Nothing that was learned applies then.
         if case .shortfall = lessons.first { return lessons }
-        if formerUnit != .zero {
-            lessons.append(.newPace(time(unit), former: time(formerUnit.value), heartbeats: samples))
-        }
-        if let phase = habits.longest(.slowPhase) {
-            lessons.append(.slowPhases(pace: time(phase.length), count: Int(phase.count), timeLeft: phase.timeLeft))
-        }
-        if let stall = habits.longest(.stall, upTo: Float(timeout)), stall.length > Float(batchTimeout) {
-            lessons.append(
-                .coveredStalls(length: time(stall.length), count: Int(stall.count), timeLeft: stall.timeLeft))
-        }
-        if let stall = habits.longest(.stall), stall.shortest > Float(timeout) {
-            let needed = time(Habits.margin * stall.length)
-            lessons.append(.uncoveredStalls(length: time(stall.length), count: Int(stall.count), neededTimeout: needed))
+        for stall in stalls.expected where !bounds.hasBatches {
+            let length = stall.length.wholeNanoseconds
+            let count = Int(stall.count)
+            if stall.fits(into: TimeSpan(wholeNanoseconds: timeout)) {
+                lessons.append(.coveredStalls(length: length, count: count, timeLeft: stall.timeLeft.wholeNanoseconds))
+            } else {
+                let needed = RegularStalls.margin * stall.length
+                lessons.append(.uncoveredStalls(length: length, count: count, neededTimeout: needed.wholeNanoseconds))
+            }
         }
         return lessons
+    }
+
+    /// How the node's heartbeats differ from what it announces; nil if they do not.
+    private func lessonOfContract(under rule: TimeoutRule) -> Lesson? {
+        let announced = contract.announced.wholeNanoseconds
+        let mean = pace.mean.wholeNanoseconds
+        if rule.isUnderContract, contract.fallsShort {
+            return .shortfall(announced: announced, proven: contract.proven.wholeNanoseconds)
+        }
+        if contract.isLossy { return .lossyLink }
+        guard announced > 0, !pace.mean.isWithin(factor: Pace.tolerance, of: contract.announced) else { return nil }
+        if mean < announced {
+            return rule.isUnderContract ? .soonerThanAnnounced(announced: announced, pace: mean) : nil
+        }
+        return contract.proven == contract.announced ? nil : .wrongAnnouncement(announced: announced, pace: mean)
     }
 }

@@ -3,11 +3,10 @@ package struct LongTimeout: Hashable, Sendable {
     package enum Cause: Hashable, Sendable {
         /// One long silence, and the time from its end to the node's last heartbeat.
         case silence(length: Int64, before: Int64)
-        /// Some gaps between its heartbeats were about two intervals or longer.
+        /// Some of the counted gaps were about two intervals or longer. The counts include what the group has lent.
         case longGaps(count: Int, among: Int)
         case batches(period: Int64)
-        /// A recurring stall, or a slow phase.
-        case habit
+        case regularStall
         /// The node is in its first step, and announces no interval.
         case start
         /// The detector itself is late in reading heartbeats.
@@ -27,54 +26,49 @@ package struct LongTimeout: Hashable, Sendable {
 }
 
 extension AdaptiveModel {
-    package func longTimeout(
-        _ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState
-    ) -> LongTimeout? {
-        guard hasGap, let timeout = levelStates.first?.timeout else { return nil }
-        let rule = thresholds[0]
-        if rule.isPlain { return nil }
-        var minimum = rule.minimum(
-            unit: interval(under: rule), isYoung: levelStates[0].controller.isYoung, hasGap: true)
-        if rule.isUnderContract { minimum = max(minimum, Int64(saturating: Double(contract.shortestTimeout))) }
+    package func longTimeout(_ rules: Span<TimeoutRule>, _ levels: [AdaptiveLevel]) -> LongTimeout? {
+        guard samples > 0, pace.isKnown, let timeout = levels.first?.timeout, !rules[0].isPlain else { return nil }
+        let minimum = bounds.minimum(under: rules[0], isYoung: levels[0].isYoung)
         let nearMinimum = minimum.addingSaturated(minimum / 4)
         guard minimum > 0, timeout > nearMinimum else { return nil }
-        var long = LongTimeout(
-            timeout: timeout, minimum: minimum, cause: cause(of: timeout, levelStates[0].basis, under: rule))
-        switch long.cause {
-        case .batches, .habit, .start, .slowDetector: break
+        let cause = cause(of: TimeSpan(wholeNanoseconds: timeout), at: levels[0], under: rules[0])
+        var long = LongTimeout(timeout: timeout, minimum: minimum, cause: cause)
+        switch cause {
+        case .batches, .regularStall, .start, .slowDetector: break
         case .silence, .longGaps, .fewHeartbeats:
-            long.heartbeatsLeft = punctualHeartbeats(untilAtMost: nearMinimum, thresholds, levelStates, group)
+            long.heartbeatsLeft = punctualHeartbeats(untilAtMost: nearMinimum, rules, levels)
         }
         return long
     }
 
-    private func cause(of timeout: Int64, _ basis: TimeoutBasis, under rule: Threshold) -> LongTimeout.Cause {
-        if isStarting(under: rule) { return .start }
-        if timeout > batchTimeout, habits.timeout(under: rule, maximum: timeout) >= timeout { return .habit }
-        if batchPeriod > 0 { return .batches(period: Int64(saturating: Double(batchPeriod))) }
-        if basis == .minimum || basis == .shortfall { return .slowDetector }
-        if basis != .rule, let stall = habits.lastStall, peaks.floor * unit >= Float(timeout),
-            peaks.floorFollows(stall.length / unit, heartbeatsAgo: Float(stall.age) / unit)
-        {
-            return .silence(length: Int64(saturating: Double(stall.length)), before: stall.age)
+    private func cause(of timeout: TimeSpan, at level: AdaptiveLevel, under rule: TimeoutRule) -> LongTimeout.Cause {
+        if level.basis == .start { return .start }
+        if level.basis == .minimum || level.basis == .shortfall { return .slowDetector }
+        if bounds.hasBatches { return .batches(period: pace.peak.wholeNanoseconds) }
+        if rule.isUnderContract, stalls.timeout(within: timeout) >= timeout { return .regularStall }
+        let longGaps = histogram.count(fromBucket: LatenessHistogram.bucket(of: 0.9)).rounded()
+        if longGaps <= GapDistribution.gapsInTail {
+            // So few gaps do not shape the distribution, but the last one may still widen its scale.
+            guard pace.peak > Pace.tolerance * pace.interval, let stall = stalls.latest else {
+                return .fewHeartbeats(samples)
+            }
+            return .silence(length: stall.length.wholeNanoseconds, before: stall.age)
         }
-        let gaps = longGaps
-        return gaps.count > 0 ? .longGaps(count: gaps.count, among: gaps.among) : .fewHeartbeats(samples)
+        return .longGaps(count: Int(longGaps), among: Int(histogram.total.rounded()))
     }
 
-    /// Gives punctual heartbeats to copies of the model and its group, so the forecast follows all rules by itself.
-    private func punctualHeartbeats(
-        untilAtMost limit: Int64, _ thresholds: Span<Threshold>, _ levelStates: [LevelState], _ group: GroupState
-    ) -> Int? {
+    /// Gives punctual heartbeats to a copy of the model, so the forecast follows all rules by itself.
+    private func punctualHeartbeats(untilAtMost limit: Int64, _ rules: Span<TimeoutRule>, _ levels: [AdaptiveLevel])
+        -> Int?
+    {
         var model = self
-        var group = group
-        var levelStates = levelStates
-        var states = levelStates.mutableSpan
-        let arrival = Arrival(gap: Int64(saturating: Double(unit)), step: 1)
+        var group = GroupLateness()
+        var levels = levels
+        var states = levels.mutableSpan
+        let arrival = Arrival(gap: pace.interval.wholeNanoseconds, step: 1)
         for count in 1...LongTimeout.horizon {
             model.observe(arrival, in: &group)
-            model.updateLevels(
-                thresholds, &states, after: arrival, timestampUncertainty: 0, hasBacklog: false, in: &group)
+            model.updateLevels(rules, &states, after: arrival, timestampUncertainty: 0, in: &group)
             if let timeout = states[0].timeout, timeout <= limit { return count }
         }
         return nil

@@ -15,6 +15,15 @@ package struct Arrival: Hashable, Sendable {
     /// Whether skipped sequence numbers may have been lost on their way. A sender that was frozen has skipped them itself, and its
     /// clock shows that it woke up between two of its usual times.
     package var mayFollowLoss: Bool
+    /// How much of an announced interval the heartbeat vouches for, from 0 to 1. Some timers fire all their missed ticks after a freeze.
+    /// Those heartbeats are sent together, and so do not show that the node was alive in between.
+    var worth: Float = 1
+
+    var length: TimeSpan { TimeSpan(wholeNanoseconds: gap) }
+    /// How far apart the node has sent its heartbeats, as far as this gap shows.
+    var lengthPerStep: TimeSpan {
+        isSentOnSchedule && announcedInterval > 0 ? TimeSpan(nanoseconds: announcedInterval) : length / Float(step)
+    }
 
     /// - Parameter sentGap: The gap by the sender's clock, in nanoseconds; nil if it states no times.
     package init(gap: Int64, step: Int64, sentGap: Int64? = nil, announcedInterval: Int64 = 0) {
@@ -25,6 +34,7 @@ package struct Arrival: Hashable, Sendable {
         let deviation = Float(sentGap ?? 0) - Float(self.step) * self.announcedInterval
         isSentOnSchedule = abs(deviation) < self.announcedInterval / 20
         mayFollowLoss = isSentOnSchedule || sentGap == nil || announcedInterval == 0
+        if let sentGap, announcedInterval > 0 { worth = min(1, Float(max(sentGap, self.gap)) / self.announcedInterval) }
     }
 }
 
@@ -41,8 +51,8 @@ package protocol ArrivalModel: Sendable {
 
     /// State that one node keeps per level while it follows a threshold.
     associatedtype LevelState: BinaryCodable & Sendable = NoLevelState
-    /// Statistics that the nodes of a group share. Nodes with few heartbeats of their own borrow from them.
-    associatedtype GroupState: SharedStatistics = NoGroupState
+    /// Statistics that the nodes of a group share. A new node starts with them.
+    associatedtype GroupState: BinaryCodable & Sendable = NoGroupState
 
     init(_ parameters: Parameters)
     /// Whether a policy decides when to suspect; if not, the parameters do.
@@ -70,7 +80,7 @@ package protocol ArrivalModel: Sendable {
     mutating func observe(_ arrival: Arrival, in group: inout GroupState)
     /// Starts the schedule anew after a silence that had another cause than the node, and is not learned.
     mutating func skip(_ arrival: Arrival)
-    /// The silence that is skipped next was shared with other nodes. Only many such gaps in a row may show a new pace.
+    /// The silence that is skipped next was shared with other nodes. Only several such gaps in a row may show a new pace.
     mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState)
     /// The sender announces another interval from its last heartbeat on, in nanoseconds; 0 if none.
     mutating func announce(_ interval: Int64)
@@ -80,10 +90,9 @@ package protocol ArrivalModel: Sendable {
     ///   - arrival: What was observed; nil after `begin`, and when a policy was changed.
     ///   - timestampUncertainty: Nanoseconds by which timestamps of arrivals may currently be too late; 0 where that is
     ///     not known, as in a trace.
-    ///   - hasBacklog: Whether heartbeats wait. What takes long and is not urgent is then left for later.
     mutating func updateLevels(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>, after arrival: Arrival?,
-        timestampUncertainty: Int64, hasBacklog: Bool, in group: inout GroupState)
+        timestampUncertainty: Int64, in group: inout GroupState)
 
     /// Time from the last arrival to the suspicion, in nanoseconds; negative if the node should have been suspected
     /// before that arrival. Nil while the interval is not known.
@@ -92,18 +101,14 @@ package protocol ArrivalModel: Sendable {
     func isBudgetInfeasible(in levelState: LevelState) -> Bool
     /// What is possible instead of an infeasible budget; nil for thresholds without a budget.
     /// - Parameter maximum: The level's maximum timeout, in nanoseconds; nil without one.
-    func shortfall(
-        of threshold: Threshold, at level: Int, in levelState: LevelState, within maximum: Int64?,
-        _ group: borrowing GroupState
-    ) -> BudgetShortfall?
+    func shortfall(of threshold: Threshold, in levelState: LevelState, within maximum: Int64?) -> BudgetShortfall?
     /// The interval in which the bounds of a policy are counted, in nanoseconds; nil while it is unknown.
     func intervalOfBounds(under threshold: Threshold) -> Int64?
     /// What decided about the timeout.
     func timeoutBasis(in levelState: LevelState) -> TimeoutBasis
     /// Why the timeout of the first level is well above its minimum; nil if it is not. It may take a few milliseconds.
-    func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState)
-        -> LongTimeout?
-    /// The changes of pace, the phases, and the recurring stalls that the model has learned.
+    func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState]) -> LongTimeout?
+    /// The recurring stalls that the model has learned, and how the node differs from what it announces.
     /// The threshold and the timeout, in nanoseconds, are those of the first level.
     func lessons(under threshold: Threshold, timeout: Int64) -> [Lesson]
     /// The maximum timeout of a level, in nanoseconds; nil without one.
@@ -143,16 +148,14 @@ package enum TimeoutBasis: UInt8, Hashable, Sendable {
     case minimum = 1
     /// The maximum.
     case maximum = 2
-    /// The previous heartbeats, which were too punctual for the longer timeout that the rule gives.
-    case previous = 3
-    /// A stall or a slow phase that the node has had several times.
-    case habit = 4
-    /// A long gap among the last heartbeats, after which another one is likely.
-    case recentGaps = 5
+    /// A stall that the node has regularly.
+    case regularStall = 4
     /// The allowance for the first step of a node that announces no interval.
     case start = 6
     /// The minimum alone, because the node delivers only a small part of the heartbeats that it announces.
     case shortfall = 7
+    /// The silence between two batches of heartbeats.
+    case batches = 8
 }
 
 /// Why a budget of mistakes cannot be met, in numbers.
@@ -171,7 +174,7 @@ package struct BudgetShortfall: Hashable, Sendable {
 /// The budget of mistakes that is in force while a node is young, and until when.
 package struct ProvisionalBudget: Hashable, Sendable {
     package var mistakesPerHeartbeat: Double
-    /// Number of heartbeats after which the stated budget is in force. Heartbeats that the node's group lends count.
+    /// Number of heartbeats after which the stated budget is in force.
     package var heartbeats: Int64
 
     package init(mistakesPerHeartbeat: Double, heartbeats: Int64) {
@@ -179,19 +182,9 @@ package struct ProvisionalBudget: Hashable, Sendable {
     }
 }
 
-/// What the nodes of one group share.
-package protocol SharedStatistics: BinaryCodable, Sendable {
-    /// Number of nodes in the group. The owner of the group sets it; it is not stored.
-    var nodeCount: Int32 { get set }
-}
-
 /// The group state of a model whose nodes share no statistics.
-package struct NoGroupState: Hashable, SharedStatistics {
+package struct NoGroupState: Hashable, Sendable, BinaryCodable {
     init() {}
-    package var nodeCount: Int32 {
-        get { 0 }
-        set {}
-    }
     package func write(to writer: inout BinaryWriter) {}
     package init(from reader: inout BinaryReader) throws(CorruptData) {}
 }
@@ -222,19 +215,18 @@ extension BaselineModel {
     package mutating func skip(_ arrival: Arrival) { begin(announcedInterval: 0) }
     package mutating func updateLevels(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<NoLevelState>, after arrival: Arrival?,
-        timestampUncertainty: Int64, hasBacklog: Bool, in group: inout NoGroupState
+        timestampUncertainty: Int64, in group: inout NoGroupState
     ) {}
     package func intervalOfBounds(under threshold: Threshold) -> Int64? { expectedGap }
     package func timeoutBasis(in levelState: NoLevelState) -> TimeoutBasis { .rule }
     package func longTimeout(
-        _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState], in group: borrowing NoGroupState
+        _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState]
     ) -> LongTimeout? { nil }
     package func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64? { nil }
     package func isBudgetInfeasible(in levelState: NoLevelState) -> Bool { false }
-    package func shortfall(
-        of threshold: Threshold, at level: Int, in levelState: NoLevelState, within maximum: Int64?,
-        _ group: borrowing NoGroupState
-    ) -> BudgetShortfall? { nil }
+    package func shortfall(of threshold: Threshold, in levelState: NoLevelState, within maximum: Int64?)
+        -> BudgetShortfall?
+    { nil }
     package func provisionalBudget(of threshold: Threshold, in levelState: NoLevelState) -> ProvisionalBudget? { nil }
     /// Baseline detectors keep their authors' rules, so there are no defaults.
     package static func thresholds(for policies: [Policy]) -> [Threshold] { policies.map(threshold(for:)) }

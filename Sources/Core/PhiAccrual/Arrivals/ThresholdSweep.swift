@@ -87,7 +87,6 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
     ) {
         precondition(heartbeats.count == blocks.count, "each heartbeat is judged in one block or not at all")
         let thresholds = thresholds  // a span of the property would prevent changes to `group`
-        group.nodeCount = Int32(clamping: count)
         var models = Array(repeating: model, count: count)
         // For each node and threshold, at index node · thresholds + threshold.
         var levelStates = (0..<count).flatMap { _ in thresholds.map(Model.levelState(of:)) }
@@ -110,8 +109,7 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
             var all = levelStates.mutableSpan
             var own = all._mutatingExtracting(levels)
             models[node].updateLevels(
-                thresholds.span, &own, after: heartbeat.arrival, timestampUncertainty: 0, hasBacklog: false,
-                in: &group)
+                thresholds.span, &own, after: heartbeat.arrival, timestampUncertainty: 0, in: &group)
             for (index, level) in levels.enumerated() {
                 // Times are relative to the node's last arrival.
                 if let arrival = heartbeat.arrival, let deadline = timeouts[level] {

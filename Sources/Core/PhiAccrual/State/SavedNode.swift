@@ -46,7 +46,7 @@ struct SavedNode<Model: ArrivalModel> {
 
     /// Whether the restored first level would suspect the node although it keeps its word.
     func timesOutBeforeAnnouncedInterval(_ slot: Int, in nodes: NodeTable<Model>) -> Bool {
-        Float(nodes.timeoutOfPolicy(slot, 0) ?? .max) < PaceTest.tolerance * record.announcedInterval.value
+        Float(nodes.timeoutOfPolicy(slot, 0) ?? .max) < Pace.tolerance * record.announcedInterval.value
     }
 
     /// Gives a node the saved state of each level whose policy has stayed, and the initial state of the others.

@@ -31,7 +31,9 @@ package enum StateLayout {
     static let contract: UInt32 = 11
     /// Version 12, of program version 0.6.0: the absence that a goodbye has announced, and permanent groups.
     static let absences: UInt32 = 12
-    package static let current = absences
+    /// Version 13: the adaptive model has one histogram. `FormerModel` reads the models of all earlier versions.
+    static let oneHistogram: UInt32 = 13
+    package static let current = oneHistogram
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -44,10 +44,12 @@ package struct TimeoutRule: Hashable, Sendable {
     static let defaultPrice = 15_000.0
     /// Default budget of a young node at the first level, in mistakes per heartbeat.
     static let initialBudget = MistakeBudget.Rate.perHeartbeat(1e-3)
+    /// n gaps say little about mistakes that are much rarer than one in n. So a young node may make one mistake in this many times n.
+    private static let heartbeatsPerAge = 10.0
     /// Default maximum timeout of the last level, in intervals. Each earlier level has half the maximum of the next.
     static let lastMaximum = 30.0
     /// Least default maximum. A shorter timeout would mostly measure the pauses of hosts and of the detector.
-    private static let shortestDefaultMaximum: Int64 = 3_000_000_000  // ns
+    static let shortestDefaultMaximum: Int64 = 3_000_000_000  // ns
     /// Minimum timeout of a young node, in intervals: a silence of two intervals, at any phase, and the lateness of one
     /// heartbeat are no suspicion.
     static let minimumOfYoung: Float = 3.2
@@ -94,7 +96,7 @@ package struct TimeoutRule: Hashable, Sendable {
 
     // MARK: Computing
 
-    /// Whether the timeout comes from a `TimeoutChoice`.
+    /// Whether the threshold adapts.
     @inline(__always) var needsChoice: Bool {
         switch rule {
         case .price, .mistakes: true
@@ -109,6 +111,31 @@ package struct TimeoutRule: Hashable, Sendable {
 
     @inline(__always) var isPlain: Bool { if case .timeout = rule { true } else { false } }
     @inline(__always) var price: Double? { if case .price(let price, _) = rule { price } else { nil } }
+
+    @inline(__always) var hasDefaultMaximum: Bool { shortestMaximum > 0 }
+
+    /// The mistakes per heartbeat that the rule allows. A price counts as one mistake in as many heartbeats as it has intervals.
+    func statedBudget(interval: TimeSpan) -> Double {
+        switch rule {
+        case .mistakes(let budget): budget.rate.perHeartbeat(interval: Double(interval.nanoseconds))
+        case .price(let price, _): 1 / price
+        case .phi, .timeout: 1
+        }
+    }
+
+    /// The mistakes per heartbeat that a young node may make; nil once the stated rule is no stricter.
+    /// - Parameter age: The number of gaps that the node has had.
+    func provisionalBudget(age: Int, interval: TimeSpan) -> Double? {
+        guard let initially else { return nil }
+        let first = initially.perHeartbeat(interval: Double(interval.nanoseconds))
+        let budget = min(first, 1 / (Self.heartbeatsPerAge * Double(max(1, age))))
+        return budget > statedBudget(interval: interval) ? budget : nil
+    }
+
+    /// The number of gaps after which the provisional budget ends.
+    func grownAge(interval: TimeSpan) -> Int64 {
+        Int64(saturating: 1 / (Self.heartbeatsPerAge * statedBudget(interval: interval)))
+    }
 
     /// The timeout of a node whose interval is not known, in nanoseconds; nil if it depends on the interval.
     /// - Parameter isStarting: Whether the node is in its first step, whose allowance a stated maximum limits.

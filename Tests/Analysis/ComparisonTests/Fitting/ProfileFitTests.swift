@@ -51,7 +51,8 @@ import Testing
         #expect(fit.rows.count == 2 * ProfileFit.horizons.count * ProfileFit.policies.count)
         for row in fit.rows {
             #expect(row.alone.heartbeats == row.profiled.heartbeats && row.alone.heartbeats >= 200 * row.horizon)
-            #expect(row.profiled.timeout < row.alone.timeout, "\(row)")
+            let isMoreOftenRight = row.profiled.mistakes < row.alone.mistakes
+            #expect(isMoreOftenRight || row.profiled.timeout < row.alone.timeout, "\(row)")
         }
         let calibration = try #require(fit.calibration)
         #expect(Set(calibration.log10Errors.keys) == Set(twins.map(\.source.trace)))

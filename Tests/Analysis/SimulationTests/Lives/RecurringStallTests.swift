@@ -48,13 +48,6 @@ private struct StallingLife {
         #expect(watched.meanTimeout(in: watched.last(100)) < 5 * life.interval)
     }
 
-    @Test func `if its stalls have two distances that take turns`() throws {
-        var draw = LifeGenerator(seed: 1)
-        let day = [240, 2640].flatMap { draw.steps($0, at: 30) + [LifeStep(gap: 400)] }
-        let life = (0..<6).flatMap { _ in day }
-        #expect(try WatchedLife(life.announcing(30)).mistakes(in: life.indices) == 5)
-    }
-
     enum Between: CaseIterable { case anotherPace, batches }
 
     @Test(arguments: Between.allCases) func `whatever happens between the stalls`(between: Between) throws {
@@ -161,9 +154,11 @@ private struct StallingLife {
         let outage = draw.number(20...200)
         let drain = draw.number(0.001...0.5)
         var life = draw.steps(300, at: 1) + [LifeStep(gap: outage)]
-        life += draw.steps(Int(outage / (1 - drain)), at: drain) + draw.steps(300, at: 1)
-        let watched = try WatchedLife(life.announcing(draw.pick([0, 1])))
-        #expect(watched.mistakes(in: life.indices) == 1)
+        life += draw.steps(Int(outage / (1 - drain)), at: drain) + draw.steps(1000, at: 1)
+        let announced = draw.pick([0.0, 1])
+        let watched = try WatchedLife(life.announcing(announced))
+        // Without an announcement, a queue that drains for many intervals cannot be told from a quicker pace.
+        #expect(watched.mistakes(in: life.indices) <= (announced == 0 && outage * drain > 5 ? 2 : 1))
         expectShortTimeout(watched, 1)
     }
 

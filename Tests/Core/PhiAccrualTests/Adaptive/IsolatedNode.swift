@@ -38,18 +38,20 @@ struct IsolatedNode {
         model.announce(announcedInterval)
         updateLevels(after: nil, timestampUncertainty: timestampUncertainty)
     }
-    mutating func observe(_ gap: Int64, step: Int64 = 1, timestampUncertainty: Int64 = 0, hasBacklog: Bool = false) {
-        observe(Arrival(gap: gap, step: step), timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
+    mutating func observe(_ gap: Int64, step: Int64 = 1, timestampUncertainty: Int64 = 0) {
+        observe(Arrival(gap: gap, step: step), timestampUncertainty: timestampUncertainty)
     }
-    mutating func observe(_ arrival: Arrival, timestampUncertainty: Int64 = 0, hasBacklog: Bool = false) {
+    mutating func observe(_ arrival: Arrival, timestampUncertainty: Int64 = 0) {
         var arrival = arrival
         arrival.announcedInterval = announcedInterval
         model.observe(arrival, in: &group)
-        updateLevels(after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
+        updateLevels(after: arrival, timestampUncertainty: timestampUncertainty)
     }
-    /// A silence that had another cause than the node ends.
-    mutating func skip(_ gap: Int64) {
-        model.skip(Arrival(gap: gap, step: 1, announcedInterval: Int64(announcedInterval)))
+    /// A silence ends that the node has shared with others.
+    mutating func share(_ gap: Int64) {
+        let arrival = Arrival(gap: gap, step: 1, announcedInterval: Int64(announcedInterval))
+        model.noteSharedSilence(arrival, in: &group)
+        model.skip(arrival)
         updateLevels(after: nil, timestampUncertainty: 0)
     }
     /// The heartbeat that was observed last announces another interval.
@@ -62,14 +64,12 @@ struct IsolatedNode {
     mutating func groupHears(_ gap: Int64) {
         other.observe(Arrival(gap: gap, step: 1), in: &group)
     }
-    /// Other nodes join its group, or leave it.
-    mutating func groupHas(nodes count: Int32) { group.nodeCount = count }
-    private mutating func updateLevels(after arrival: Arrival?, timestampUncertainty: Int64, hasBacklog: Bool = false) {
+    private mutating func updateLevels(after arrival: Arrival?, timestampUncertainty: Int64) {
         var levelStates = levelStates
         let thresholds = thresholds
         var span = levelStates.mutableSpan
         model.updateLevels(
-            thresholds.span, &span, after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog,
+            thresholds.span, &span, after: arrival, timestampUncertainty: timestampUncertainty,
             in: &group)
         self.levelStates = levelStates
     }
@@ -78,7 +78,12 @@ struct IsolatedNode {
     func timeout(_ level: Int = 0) -> Int64? { model.timeout(until: thresholds[level], in: levelStates[level]) }
     func shortfall(_ level: Int = 0) -> BudgetShortfall? {
         guard model.isBudgetInfeasible(in: levelStates[level]) else { return nil }
-        let maximum = thresholds[level].maximum(unit: model.interval, previous: 0, hasGap: true)
-        return model.shortfall(of: thresholds[level], at: level, in: levelStates[level], within: maximum, group)
+        return model.shortfall(of: thresholds[level], in: levelStates[level], within: maxima[level])
     }
+    var maxima: [Int64] {
+        let rules = thresholds
+        return rules.indices.map { model.maximumTimeout(atLevel: $0, under: rules.span) ?? .max }
+    }
+    /// In nanoseconds.
+    var interval: Float { model.pace.interval.nanoseconds }
 }

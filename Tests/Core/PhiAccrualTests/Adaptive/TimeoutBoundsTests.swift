@@ -8,13 +8,6 @@ extension IsolatedNode {
     fileprivate func budget(_ level: Int = 0) -> ProvisionalBudget? {
         model.provisionalBudget(of: thresholds[level], in: levelStates[level])
     }
-    fileprivate var maxima: [Int64] {
-        var maximum: Int64 = 0
-        return thresholds.map { threshold in
-            maximum = threshold.maximum(unit: model.interval, previous: maximum, hasGap: model.hasGap)
-            return maximum
-        }
-    }
 }
 
 /// Gaps of a random network: jitter, losses, bursts of lateness, and now and then an outage or heartbeats that arrive
@@ -61,7 +54,7 @@ private struct RandomGaps {
             let uncertainty: Int64 = gaps.pick([0, 0, 0, .milliseconds(20)])
             node.observe(gaps.next(), timestampUncertainty: uncertainty)
             let (timeouts, maxima) = (node.timeouts, node.maxima)
-            let interval = Int64(node.model.interval)
+            let interval = Int64(node.interval)
             for level in policies.indices {
                 let context = "\(policies), level \(level), after \(node.model.samples) gaps"
                 #expect(timeouts[level] <= maxima[level], "\(context)")
@@ -100,40 +93,18 @@ private struct RandomGaps {
         }
     }
 
-    @Test func `never follow a looser budget because the other nodes of the group left`() throws {
-        var node = IsolatedNode(levels: [try Policy(parsing: "mistakes=1/365d")])
-        node.groupHas(nodes: 20)
-        for _ in 0..<5000 { node.groupHears(.seconds(1)) }
-        for _ in 0..<20 { node.observe(.seconds(1)) }
-        let before = try #require(node.budget()?.mistakesPerHeartbeat)
-        node.groupHas(nodes: 1)
-        for _ in 0..<20 { node.observe(.seconds(1)) }
-        #expect(before < 1e-4 && node.budget()?.mistakesPerHeartbeat == before)
-    }
-
-    /// No gap is two intervals long, so nothing suggests a longer timeout.
-    @Test(arguments: 0..<30 as Range<UInt64>) func `never grow with heartbeats in time while the node is young`(
+    @Test(arguments: 0..<30 as Range<UInt64>) func `reach the minimum soon and stay there if heartbeats are in time`(
         seed: UInt64
     ) {
         var random = SplitMix64(seed: seed)
-        let jitter = [0.001, 0.1, 0.9][Int(seed % 3)]
-        var node = IsolatedNode(levels: Level.standard(for: .adaptive()).map(\.policy))
-        var (last, lateness) = (node.timeouts, 0.0)
-        while node.budget() != nil, node.model.samples < 3000 {
-            let next = jitter * Double.random(in: 0..<1, using: &random)
-            node.observe(Arrival(gap: Int64(1e9 * (1 + next - lateness)), step: 1))
-            lateness = next
-            // The interval is learned, too, and the bounds of a young node are multiples of it.
-            for (now, before) in zip(node.timeouts, last) { #expect(Double(now) <= 1.2 * Double(before)) }
-            // The floor after a late heartbeat is twice its gap.
-            let intervals: Double = jitter > 0.6 ? 4 : 3.21
-            #expect(node.timeouts[0] <= max(last[0], Int64(intervals * Double(node.model.interval))))
-            last = node.timeouts
+        let jitter = [0.001, 0.1, 0.2][Int(seed % 3)]
+        var node = IsolatedNode(levels: Level.standard.map(\.policy))
+        for number in 0..<2000 {
+            node.observe(Int64(1e9 * (1 + Double.random(in: -jitter...jitter, using: &random))))
+            #expect(node.timeouts[0] <= (number < 100 ? .seconds(8) : .milliseconds(3201)))
         }
     }
 
-    /// On a link with jitter, two policies may use different predictions of the next heartbeat. At one heartbeat the
-    /// stricter policy may then have the shorter timeout, but not on average.
     @Test(arguments: [
         ["phi=1", "phi=2", "phi=4", "phi=8"], ["price=10", "price=100", "price=1000", "price=10000"],
         ["mistakes=1/10m", "mistakes=1/1h", "mistakes=1/1d", "mistakes=1/30d"],
@@ -170,13 +141,13 @@ private struct RandomGaps {
         }
     }
 
-    @Test(arguments: [0.001, 0.1, 10, 1000])
-    func `fit the node after thirty gaps, and still allow for what it announced`(factor: Double) {
+    @Test(arguments: [0.001, 0.1, 10])
+    func `fit the node after 200 gaps, and still allow for what it announced`(factor: Double) {
         var node = IsolatedNode(
             levels:
                 Level.standard(for: .adaptive()).map(\.policy), announcedInterval: Int64(1e9 * factor))
-        for _ in 0..<30 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
-        #expect(abs(node.model.interval / 1e9 - 1) < 0.3)
+        for _ in 0..<200 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
+        #expect(abs(node.interval / 1e9 - 1) < 0.3)
         #expect((2...10).contains(Double(node.timeouts[0]) / 1e9 / max(1, factor)))
     }
 
@@ -185,7 +156,7 @@ private struct RandomGaps {
         node.observe(Arrival(gap: .milliseconds(50), step: 1))
         #expect(node.timeouts[0] > .seconds(2))
         for _ in 0..<20 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
-        #expect(abs(node.model.interval / 1e9 - 1) < 0.1 && node.timeouts[0] < .seconds(5))
+        #expect(abs(node.interval / 1e9 - 1) < 0.1 && node.timeouts[0] < .seconds(5))
     }
 }
 

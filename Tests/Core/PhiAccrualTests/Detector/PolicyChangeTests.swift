@@ -143,26 +143,4 @@ import Testing
         let ratio = Double((after - fresh).nanoseconds) / Double((fresh - before).nanoseconds)
         #expect(abs(ratio) < 0.3, "\(ratio)")
     }
-    @Test func `while heartbeats wait takes full effect with the next heartbeat after that`() throws {
-        func timeout(hasBacklog: Bool) throws -> Int64 {
-            var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(.price(10))], model: .init()))
-            var events: [Event] = []
-            func receive(_ number: Int64) {
-                detector.receive(
-                    Heartbeat(
-                        key: .named("a"), incarnation: 1, sequence: UInt32(number), announcedInterval: .seconds(1),
-                        isLeaving: false), at: Instant(nanoseconds: .seconds(number)), into: &events)
-            }
-            for number in 0...1200 as ClosedRange<Int64> { receive(number) }
-            detector.hasBacklog = hasBacklog
-            var policies = detector.policies
-            policies.set(.price(100_000), level: 0, from: Origin(.tune))
-            detector.apply(policies, at: Instant(nanoseconds: .seconds(1200)), into: &events)
-            detector.hasBacklog = false
-            receive(1201)
-            return try #require(detector.deadline(of: .named("a"))).nanoseconds - .seconds(1201)
-        }
-        #expect(try timeout(hasBacklog: true) == timeout(hasBacklog: false))
-        #expect(try timeout(hasBacklog: true) < .seconds(5))
-    }
 }

@@ -24,38 +24,23 @@ import Testing
     }
 
     @Test func `if a count would overflow`() throws {
-        try expectRefusal(of: SequenceDrift(), with: [4], at: 26)  // strays
-        try expectRefusal(of: Contract(), with: [4], at: 17)  // standing
-        try expectRefusal(of: SequenceDrift(), with: [1, 2], at: 24)  // steps
-        var habits = Habits()
-        habits.noteStall(of: 8e9, minimum: 3e9, unit: 1e9, price: 1000)
-        try expectRefusal(of: habits, with: [2], at: 1)  // kind
-        try expectRefusal(of: habits, with: [0x80], at: 9)  // age
-        try expectRefusal(of: habits, with: [0x7F], at: 14)  // regularity
-        try expectRefusal(of: LatenessHistograms(), with: [0, 0, 1, 0], at: 4 + 415)  // total
+        try expectRefusal(of: LatenessHistogram(), with: bytes(of: 1e38), at: 0)
+        try expectRefusal(of: LatenessHistogram(), with: [32], at: 256)  // gaps since the last fading
+        try expectRefusal(of: RegularStalls(), with: [0x80], at: 7)  // age
+        try expectRefusal(of: BudgetController(), with: bytes(of: -1e30), at: 0)  // debt
     }
-    @Test func `if a search would never end`() throws {
-        // Replaces the flag that there is no price yet.
-        try expectRefusal(of: BudgetController(), with: [1] + bytes(of: -1e30), at: 0, replacing: 1)
-        try expectRefusal(of: BudgetController(), with: [1] + bytes(of: 27.5), at: 0, replacing: 1)
+    @Test func `if lateness would be divided by zero`() throws {
+        try expectRefusal(of: Pace(interval: .seconds(1)), with: bytes(of: 0), at: 4)  // interval
     }
-    @Test func `if a share would exceed its total`() throws {
-        try expectRefusal(of: GroupHistograms(), with: bytes(of: 1), at: 4)
-        try expectRefusal(of: GroupHistograms(), with: bytes(of: 65_537), at: 0)
-        try expectRefusal(of: GroupHistograms(), with: bytes(of: -1), at: 0)
-        try expectRefusal(of: MistakeRecord(), with: bytes(of: 201), at: 4)
-    }
-    @Test func `if a number is not finite`() throws {
-        for number in [Float.nan, .infinity, -.infinity] {
-            try expectRefusal(of: SequenceDrift(), with: bytes(of: number), at: 8)
-            try expectRefusal(of: GroupHistograms(), with: bytes(of: number), at: 0)
+    @Test func `if a number is negative or not finite`() throws {
+        for number in [Float.nan, .infinity, -.infinity, -1] {
+            try expectRefusal(of: Pace(), with: bytes(of: number), at: 8)
+            try expectRefusal(of: LatenessHistogram(), with: bytes(of: number), at: 0)
         }
-        try expectRefusal(of: SequenceDrift(), with: [0, 0, 0, 0, 0, 0, 0xF0, 0x7F], at: 0)
     }
-    @Test func `if an edge or a family does not exist`() throws {
-        try expectRefusal(of: TimeoutChoice(), with: [3], at: 0)
-        try expectRefusal(of: TimeoutChoice(), with: [45], at: 1)
-        try expectRefusal(of: TimeoutChoice(.bursts), with: [40], at: 6)
+    @Test func `if a case does not exist`() throws {
+        try expectRefusal(of: Contract(), with: [4], at: 17)  // standing
+        try expectRefusal(of: RegularStalls(), with: [3], at: 18)  // rhythm
     }
 
     /// - Parameter change: Makes the hold invalid.
@@ -114,7 +99,7 @@ import Testing
             var reader = BinaryReader(writer.bytes)
             _ = try Detector<NormalModel>(model: .init(), from: &reader)
         }
-        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/12"
+        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/13"
         #expect(error?.reason == "it has version normal/9 node/9, but this program reads \(readable)")
     }
     @Test func `if it claims more slots than there are bytes or capacity for`() {

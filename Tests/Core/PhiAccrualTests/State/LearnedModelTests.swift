@@ -23,14 +23,21 @@ import Testing
         model.announce(.seconds(try #require(Int64(cells[1]))))
         let rules = AdaptiveModel.thresholds(for: Level.standard.map(\.policy))
         var states = levels.mutableSpan
-        model.setTimeouts(rules.span, &states, timestampUncertainty: 0)
+        var group = GroupLateness()
+        model.updateLevels(rules.span, &states, after: nil, timestampUncertainty: 0, in: &group)
         return (Double(stored) / 1e9, Double(states[0].timeout ?? 0) / 1e9)
     }
 
-    @Test(arguments: ["quiet", "outage", "stalls", "phases", "batches", "slowing"])
+    @Test(arguments: ["quiet", "stalls", "phases"])
     func `keeps its timeout`(life: String) throws {
         let found = try timeouts(after: life)
         #expect(abs(found.present / found.stored - 1) < 0.01)
+    }
+
+    @Test(arguments: ["outage", "batches", "slowing"])
+    func `gets a timeout of the same order from the converted counts`(life: String) throws {
+        let found = try timeouts(after: life)
+        #expect((0.2...2).contains(found.present / found.stored))
     }
 
     @Test func `gets its announced interval back after a burst`() throws {

@@ -32,8 +32,8 @@ import Testing
         try #require(!entries.isEmpty)
         // A job of 0.3.0 has become another value, which the next test reads.
         for entry in entries where entry.name != "job" || layout > StateLayout.jobs {
-            // This has become a part of the model, which `LearnedModelTests` reads.
-            if entry.name == "exceptional silence" { continue }
+            // These are parts of a former model, which `LearnedModelTests` reads.
+            if ["exceptional silence", "habits"].contains(entry.name) { continue }
             let expected = try #require(present[entry.name], "\(entry.name)")
             guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
                 #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
@@ -68,16 +68,6 @@ import Testing
             var reading = ReleasedDetector(spec: spec, layout: layout, released: released, present: present)
             try DetectorSpec(parsing: spec).open(&reading)
         }
-    }
-}
-
-extension AdaptiveModel {
-    fileprivate func writeStatistics(to writer: inout BinaryWriter) {
-        writer.write(tables)
-        writer.write(drift)
-        writer.write(observed)
-        for number in [unit, scale, Float(expectedInterval), batchPeriod] { writer.write(number) }
-        writer.write(ShortFloat(contract.announced))
     }
 }
 
@@ -119,19 +109,18 @@ private struct ReleasedDetector: ModelVisitor {
         let whole = try Detector<Model>(model: parameters, from: &checkpoint)
         #expect(checkpoint.isAtEnd, "\(spec)")
         if Model.self == AdaptiveModel.self {
-            // Earlier layouts lack the recent peaks, and what a node has proven. All that they have must agree.
+            // Earlier layouts have another model, which is converted. All else must agree.
             var reader = BinaryReader(try #require(present["\(spec): checkpoint"]))
-            let both = [whole, try Detector<Model>(model: parameters, from: &reader)].map { detector in
-                var detector = detector
-                return written { writer in
-                    for slot in detector.nodes.slots {
-                        (detector.nodes.models[slot] as? AdaptiveModel)?.writeStatistics(to: &writer)
-                        detector.nodes.models[slot] = Model(parameters)
-                    }
-                    detector.write(to: &writer)
-                }
+            let today = try Detector<Model>(model: parameters, from: &reader)
+            #expect(whole.nodes.slots == today.nodes.slots)
+            for slot in whole.nodes.slots {
+                let converted = try #require(whole.nodes.models[slot] as? AdaptiveModel)
+                let learned = try #require(today.nodes.models[slot] as? AdaptiveModel)
+                #expect(converted.samples == learned.samples)
+                #expect(converted.pace.interval.isWithin(factor: 1.1, of: learned.pace.interval))
+                #expect(converted.contract.announced.isWithin(factor: 1.01, of: learned.contract.announced))
             }
-            #expect(both[0] == both[1])
+            #expect(withoutLearning(whole) == withoutLearning(today))
         } else {
             #expect(written { whole.write(to: &$0) } == present["\(spec): checkpoint"], "\(spec)")
         }
@@ -145,7 +134,10 @@ private struct ReleasedDetector: ModelVisitor {
         let restoredGroups = written { writer in
             for group in restored.persistedGroups { writer.write(bytes: group.bytes) }
         }
-        #expect(restoredGroups == present["\(spec): persisted groups"], "\(spec)")
+        let groupsOfCheckpoint = written { writer in
+            for group in whole.persistedGroups { writer.write(bytes: group.bytes) }
+        }
+        #expect(restoredGroups == groupsOfCheckpoint, "\(spec)")
 
         let (identity, node) = (try NodeIdentity(group: "lab", name: "a"), try entry("persisted node"))
         let now = Instant(nanoseconds: .seconds(5))
@@ -156,6 +148,16 @@ private struct ReleasedDetector: ModelVisitor {
         #expect(wasRead, "\(spec)")
         let (found, expected) = (try learned(by: restored), try learned(by: whole))
         #expect(found == expected, "\(spec)")
+    }
+
+    private func withoutLearning<Model: ArrivalModel>(_ detector: Detector<Model>) -> [UInt8] {
+        var detector = detector
+        let parameters = detector.configuration.model
+        for slot in detector.nodes.slots { detector.nodes.forgetModel(slot) }
+        for name in detector.nodes.groups.names {
+            _ = detector.nodes.restore(Model.makeGroupState(parameters), ofGroupNamed: name)
+        }
+        return written { detector.write(to: &$0) }
     }
 
     /// What a restart keeps of the persisted node.

@@ -76,12 +76,12 @@ import Testing
         golden.add(
             "clock, every field",
             bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
-        var habits = Habits()
+        var stalls = RegularStalls()
         for _ in 0..<3 {
-            habits.pass(.seconds(100))
-            habits.noteStall(of: 8e9, minimum: 3e9, unit: 1e9, price: 15_000)
+            stalls.observe(Arrival(gap: .seconds(100), step: 1), isLong: false)
+            stalls.observe(Arrival(gap: .seconds(8), step: 1), isLong: true)
         }
-        golden.add("habits", bytes(habits))
+        golden.add("regular stalls", bytes(stalls))
         var job = Job(at: 0x100)
         var details = PingDetails()
         details.terms.every = 0x1000

@@ -99,7 +99,7 @@ private struct StoredNodes<Model: ArrivalModel> {
         var span = levels.mutableSpan
         let thresholds = self.thresholds
         models[node].updateLevels(
-            thresholds.span, &span, after: arrival, timestampUncertainty: 1000, hasBacklog: false,
+            thresholds.span, &span, after: arrival, timestampUncertainty: 1000,
             in: &group)
         levelStates[node] = levels
     }
@@ -120,17 +120,19 @@ private struct StoredNodes<Model: ArrivalModel> {
                 answers.append(.time(model.timeout(until: threshold, in: levelStates[node][level])))
                 let levelState = levelStates[node][level]
                 answers.append(
-                    .shortfall(model.shortfall(of: threshold, at: level, in: levelState, within: nil, group)))
+                    .shortfall(model.shortfall(of: threshold, in: levelState, within: nil)))
             }
         }
-        answers.append(.profile((group as? AdaptiveModel.GroupState)?.profile))
+        var groupWriter = BinaryWriter()
+        groupWriter.write(group)
+        answers.append(.group(groupWriter.bytes))
         return answers
     }
     enum Answer: Hashable {
         case time(Int64?)
         case phi(UInt64?)
         case shortfall(BudgetShortfall?)
-        case profile(LatenessProfile?)
+        case group([UInt8])
     }
 }
 

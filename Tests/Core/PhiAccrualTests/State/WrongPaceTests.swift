@@ -17,14 +17,14 @@ import Testing
         reader.layout = StateLayout.outages
         var model = try AdaptiveModel(.init(), from: &reader)
         #expect(reader.isAtEnd)
-        #expect(abs(log(model.unit / pace)) > 3)
+        #expect(abs(log(model.pace.interval.nanoseconds / pace)) > 3)
 
         var group = AdaptiveModel.makeGroupState()
         var random = SplitMix64(seed: 1)
-        for _ in 0..<200 {
+        for _ in 0..<max(300, Int(3600e9 / pace)) {
             let gap = pace * Float.random(in: 0.33...1.67, using: &random)
             model.observe(Arrival(gap: Int64(gap), step: 1), in: &group)
         }
-        #expect(abs(model.unit / pace - 1) < 0.2)
+        #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2)
     }
 }

@@ -91,7 +91,7 @@ extension SystemTests {
                     "replay", Recordings.path(recording), "--json", "--deadlines", "deadlines.csv", "--events",
                     "events.json")
                 #expect(try await replay.exit() == 0, "\(replay.errors)")
-                // The LoRa recording has holes, and its heartbeats are as rare as the runs of a job.
+                // Some recordings have holes, or heartbeats that are as rare as the runs of a job.
                 let notes = ["no arrivals from any node for ", "the heartbeats are about "]
                 #expect(replay.errors.allSatisfy { notes.contains(where: $0.hasPrefix) }, "\(replay.errors)")
                 let report = try JSONDecoder().decode(Report.self, from: Data(replay.output.joined().utf8))

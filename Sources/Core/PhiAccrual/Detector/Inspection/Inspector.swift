@@ -56,7 +56,7 @@ package struct Inspector<Model: ArrivalModel> {
         guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob else { return nil }
         let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
         let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
-        return nodes.models[slot].longTimeout(thresholds.span, levelStates, in: nodes.groups[nodes[slot].group])
+        return nodes.models[slot].longTimeout(thresholds.span, levelStates)
     }
 
     /// The changes of pace, the phases, and the recurring stalls that were learned of the node.

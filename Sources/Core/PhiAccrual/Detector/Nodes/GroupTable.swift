@@ -3,7 +3,7 @@ import BinaryCoding
 /// The groups of nodes: their names, their members, what each group learned, and when it was last heard.
 ///
 /// Group 0 has no name. It is for nodes whose group is not known yet, and for groups beyond the limit.
-struct GroupTable<State: SharedStatistics>: Sendable {
+struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
     /// Maximum number of groups that learn together. Names come from the network, and each group costs some kilobytes.
     static var limit: Int { 1024 }
 
@@ -74,25 +74,17 @@ struct GroupTable<State: SharedStatistics>: Sendable {
     mutating func join(_ slot: Int, _ number: UInt16) {
         memberIndices[slot] = Int32(members[Int(number)].count)
         members[Int(number)].append(Int32(slot))
-        countNodes(of: number)
-    }
-
-    /// Group 0 is no group: its nodes may have nothing in common.
-    private mutating func countNodes(of number: UInt16) {
-        if number > 0 { states[Int(number)].nodeCount = Int32(clamping: members[Int(number)].count) }
     }
 
     /// Replaces what the nodes of a group learned together.
     mutating func restore(_ state: State, of number: UInt16) {
         states[Int(number)] = state
-        countNodes(of: number)
     }
 
     /// - Precondition: The slot is in this group.
     mutating func leave(_ slot: Int, _ number: UInt16) {
         let index = Int(memberIndices[slot])
         memberIndices[slot] = -1
-        defer { countNodes(of: number) }
         // The last member fills the gap.
         guard let last = members[Int(number)].popLast(), Int(last) != slot else { return }
         members[Int(number)][index] = last

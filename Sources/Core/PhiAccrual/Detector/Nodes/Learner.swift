@@ -2,7 +2,7 @@
 ///
 /// A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
 /// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go
-/// to the model, whose `GapClassifier` keeps a single long one apart. A group that slows down as a whole looks like a failed
+/// to the model, which learns little from a single long one. A group that slows down as a whole looks like a failed
 /// network at each step, so the model also hears of the silences that nodes have shared.
 struct Learner: Sendable {
     /// Upper bound on how late the timestamps of arrivals are at present, in nanoseconds; 0 if unknown. `AdaptiveModel`
@@ -10,7 +10,7 @@ struct Learner: Sendable {
     var timestampUncertainty: Int64 = 0
     /// Whether more heartbeats are pending than one turn drains. While this is true, several heartbeats of a trusted
     /// node that are received at one instant are learned as one, so that a sender with an excessive rate costs the
-    /// other nodes little. Choices of timeouts are left for later.
+    /// other nodes little.
     var hasBacklog = false
     // The latest period in which the detector did not receive normally.
     private(set) var disturbedSince = Instant.earliest
@@ -146,7 +146,7 @@ struct Learner: Sendable {
 
     /// - Parameter arrival: What the model has observed; nil after any other change.
     func updateLevels<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, after arrival: Arrival?) {
-        nodes.updateLevels(slot, after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
+        nodes.updateLevels(slot, after: arrival, timestampUncertainty: timestampUncertainty)
     }
 
     /// Gives a node the present policies of its name.

@@ -226,12 +226,12 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Updates the state of all levels of a node.
     /// - Parameter arrival: What was observed; nil after `begin`, and when a policy was changed.
     @inline(__always) mutating func updateLevels(
-        _ slot: Int, after arrival: Arrival?, timestampUncertainty: Int64, hasBacklog: Bool
+        _ slot: Int, after arrival: Arrival?, timestampUncertainty: Int64
     ) {
         let node = records[slot]
         Self.update(
             &models[slot], &levelStates, slot, under: &settings.thresholds, Int(node.plan), after: arrival,
-            timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog, in: &groups[node.group])
+            timestampUncertainty: timestampUncertainty, in: &groups[node.group])
     }
 
     /// The node learns anew.
@@ -249,13 +249,13 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     @inline(__always) private static func update(
         _ model: inout Model, _ levelStates: inout LevelTable<Model.LevelState>, _ slot: Int,
         under thresholds: inout LevelTable<Model.Threshold>, _ plan: Int, after arrival: Arrival?,
-        timestampUncertainty: Int64, hasBacklog: Bool, in group: inout Model.GroupState
+        timestampUncertainty: Int64, in group: inout Model.GroupState
     ) {
         thresholds.withRow(plan) { thresholds in
             levelStates.withMutableRow(slot) { own in
                 model.updateLevels(
                     thresholds, &own, after: arrival, timestampUncertainty: timestampUncertainty,
-                    hasBacklog: hasBacklog, in: &group)
+                    in: &group)
             }
         }
     }

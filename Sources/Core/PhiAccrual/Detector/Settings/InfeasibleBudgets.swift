@@ -48,8 +48,7 @@ struct InfeasibleBudgets: Sendable {
         notice.effectivePolicy = policy
         if isInfeasible {
             notice.shortfall = nodes.models[slot].shortfall(
-                of: nodes.threshold(slot, level), at: level, in: nodes[slot, level],
-                within: nodes.maximumTimeout(slot, level), nodes.groups[nodes[slot].group])
+                of: nodes.threshold(slot, level), in: nodes[slot, level], within: nodes.maximumTimeout(slot, level))
         }
         return .notice(notice)
     }

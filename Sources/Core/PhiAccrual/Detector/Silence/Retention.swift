@@ -19,7 +19,7 @@ enum Retention {
         var start = max(silence.restart?.lastHeard ?? node.arrivedAt, silence.retainedSince)
         if node.state.phase != .left || silence.announcedAbsence != nil, let deadline = lastDeadline() {
             let interval = nodes.models[slot].expectedGap ?? 0
-            let longestTimeout = Int64(saturating: Double(Family.maxTimeout) * Double(interval))
+            let longestTimeout = Int64(saturating: Double(AdaptiveLevel.horizon) * Double(interval))
             start = start + .nanoseconds(max(longestWithoutVerdict, longestTimeout))
             if node.state.isSuspected(atLevel: nodes.levelCount - 1) {
                 start = min(start, max(deadline.expiry, silence.retainedSince))

@@ -79,20 +79,6 @@ import Testing
         #expect(numbers == [1, 2] && read[2].text == "fresh")
     }
 
-    @Test func `tells each group how many nodes it has, but not nodes without a group`() {
-        var table = Self.table()
-        let group = table.number(named: "a")
-        for slot in 0..<4 {
-            table.appendSlot()
-            table.join(slot, slot < 3 ? group : 0)
-        }
-        #expect(table[group].nodeCount == 3 && table[0].nodeCount == 0)
-        table.leave(1, group)
-        #expect(table[group].nodeCount == 2)
-        table.restore(Notes(text: "learned before"), of: group)
-        #expect(table[group].nodeCount == 2 && table[group].text == "learned before")
-    }
-
     @Test func `refuses a checkpoint with one name twice`() {
         var writer = BinaryWriter()
         let fresh = Notes()
@@ -109,9 +95,8 @@ import Testing
 }
 
 /// What the nodes of a group learned together, as one text.
-private struct Notes: SharedStatistics {
+private struct Notes: BinaryCodable {
     var text = "fresh"
-    var nodeCount: Int32 = 0
 
     init(text: String = "fresh") { self.text = text }
     func write(to writer: inout BinaryWriter) { writer.write(text) }

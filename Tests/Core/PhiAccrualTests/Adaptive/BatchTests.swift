@@ -26,12 +26,12 @@ import Testing
             }
             live(&node, seconds: 3)
             #expect(try #require(node.timeout()) >= .milliseconds(1050))
-            #expect(abs(Double(node.model.interval) / 1e9 - 1) < 0.05)
+            #expect(abs(Double(node.interval) / 1e9 - 1) < 0.05)
         }
     }
 
     @Test(arguments: [0, 1] as [Int64], [2, 3, 5, 10, 25, 50] as [Int64])
-    func `in regular batches are learned within three`(
+    func `in regular batches are learned from three silences`(
         announced: Int64, size: Int64
     ) throws {
         var node = IsolatedNode(levels: Self.levels, announcedInterval: announced * .seconds(1))
@@ -41,34 +41,36 @@ import Testing
                 let silence = Int64.seconds(size) + .milliseconds(batch % 7 * 10)
                 for level in 0..<2 where node.timeout(level) ?? .max < silence {
                     mistakes[level] += 1
-                    #expect(batch < 3, "suspected at level \(level) before batch \(batch + 1)")
+                    #expect(batch <= 3, "suspected at level \(level) before batch \(batch + 1)")
                 }
                 node.observe(silence)
             }
             for number in 1..<size { node.observe(number % 3 == 0 ? 1_000_000 : 0) }
         }
-        #expect(mistakes[0] <= 2)
-        #expect(mistakes[1] <= (size > 25 ? 2 : 0))
+        #expect(mistakes[0] <= 3)
+        #expect(mistakes[1] <= (size > 20 ? 3 : 0))
         // A dead node is found within a few batches.
         #expect(try #require(node.timeout()) <= .seconds(4 * size + 3))
     }
 
-    @Test(arguments: 1...3) func `in regular batches are learned although the first silences were held`(held: Int)
+    @Test(arguments: [8, 20] as [Int64]) func `in regular batches are learned although all silences are held`(
+        size: Int64
+    )
         throws
     {
         var node = IsolatedNode(levels: Self.levels)
         for batch in 0..<50 {
-            if batch > held { node.observe(.seconds(20)) } else if batch > 0 { node.skip(.seconds(20)) }
-            for _ in 1..<20 { node.observe(0) }
-            if batch >= 2 { #expect(try #require(node.timeout()) > .seconds(20), "after batch \(batch + 1)") }
+            if batch > 0 { node.share(.seconds(size)) }
+            for _ in 1..<size { node.observe(0) }
+            if batch >= 5 { #expect(try #require(node.timeout()) > .seconds(size), "after batch \(batch + 1)") }
         }
     }
 
     @Test func `do not hide that a node sends faster now`() throws {
         var node = IsolatedNode(levels: Self.levels)
         live(&node, seconds: 300)
-        for _ in 0..<300 { node.observe(.milliseconds(20)) }
-        #expect(abs(Double(node.model.interval) / 2e7 - 1) < 0.1)
+        for _ in 0..<700 { node.observe(.milliseconds(20)) }
+        #expect(abs(Double(node.interval) / 2e7 - 1) < 0.1)
     }
 }
 

@@ -1,0 +1,40 @@
+import BinaryCoding
+
+/// A length of time that the model estimates, such as an interval. It is accurate to about seven digits.
+///
+/// A `Duration` would take four times the memory, and much longer to multiply.
+struct TimeSpan: Comparable, AdditiveArithmetic, Sendable {
+    let nanoseconds: Float
+
+    static var zero: TimeSpan { TimeSpan(nanoseconds: 0) }
+    static func seconds(_ seconds: Float) -> TimeSpan { TimeSpan(nanoseconds: seconds * 1e9) }
+
+    /// The form in which the detector passes times.
+    var wholeNanoseconds: Int64 { Int64(saturating: Double(nanoseconds)) }
+
+    /// Whether neither of two times is more than `factor` times the other.
+    func isWithin(factor: Float, of other: TimeSpan) -> Bool {
+        self <= factor * other && other <= factor * self
+    }
+
+    static func < (left: Self, right: Self) -> Bool { left.nanoseconds < right.nanoseconds }
+    static func + (left: Self, right: Self) -> Self { Self(nanoseconds: left.nanoseconds + right.nanoseconds) }
+    static func - (left: Self, right: Self) -> Self { Self(nanoseconds: left.nanoseconds - right.nanoseconds) }
+    static func * (factor: Float, time: Self) -> Self { Self(nanoseconds: factor * time.nanoseconds) }
+    static func / (time: Self, divisor: Float) -> Self { Self(nanoseconds: time.nanoseconds / divisor) }
+    static func / (left: Self, right: Self) -> Float { left.nanoseconds / right.nanoseconds }
+}
+
+extension TimeSpan {
+    /// No gap is longer, because the detector counts nanoseconds in an `Int64`.
+    static var longest: TimeSpan { TimeSpan(wholeNanoseconds: .max) }
+
+    init(wholeNanoseconds: Int64) { nanoseconds = Float(wholeNanoseconds) }
+}
+
+extension TimeSpan: BinaryCodable {
+    func write(to writer: inout BinaryWriter) { writer.write(nanoseconds) }
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        self = min(TimeSpan(nanoseconds: try reader.magnitude()), .longest)
+    }
+}
