@@ -1,0 +1,32 @@
+import Comparison
+import Foundation
+import NetworkProfiles
+import PhiAccrual
+import Recordings
+import Testing
+
+private let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? ""
+private let recordings = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
+    .filter { $0.hasSuffix(".csv.gz") }.sorted()
+
+/// Generated lives contain only what someone has thought of. So `tools/release` requires this test.
+@Suite(.enabled(if: !recordings.isEmpty, "no recordings: set PHI_TRACES to a directory of *.csv.gz"))
+struct `The default detector on a real recording` {
+    @Test(arguments: recordings) func `neither waits far too long nor suspects far too often`(name: String) throws {
+        let trace = try RecordedArrivals(ArrivalFile("\(folder)/\(name)"))
+        let parameters = AdaptiveModel.Parameters(profile: NetworkProfile.any?.lateness)
+        var cost = SweepCost()
+        var outages = 0
+        for (node, arrivals) in zip(trace.nodes, trace.arrivalsByNode) where arrivals.count > 400 {
+            let interval = node.interval
+            var sweep = ThresholdSweep<AdaptiveModel>(
+                AdaptiveModel.thresholds(for: Level.standard.map(\.policy)),
+                group: AdaptiveModel.makeGroupState(parameters))
+            sweep.run(arrivals, with: AdaptiveModel(parameters), unit: interval, warmUp: 200)
+            cost += sweep.costs[0]
+            outages += arrivals.dropFirst(200).count { Double($0.gap) > 30 * interval }
+        }
+        #expect(try #require(cost.meanTimeout) < 30)
+        #expect(cost.mistakes - outages < cost.deadlines / 250)
+    }
+}
