@@ -1,4 +1,5 @@
 """Runs a copy of tools/release with stand-ins for the programs and the other tools."""
+import hashlib
 import shutil
 import subprocess
 import tempfile
@@ -9,7 +10,7 @@ TOOLS = [f"tools/{name}" for name in ("setup", "build", "test", "compat", "comma
 
 
 class Release(unittest.TestCase):
-    def release(self, heading, *options, changes="", failing=None):
+    def release(self, heading, *options, changes="", failing=None, recording=b"real"):
         with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
             root = Path(folder)
             lines = {"bin/git": f"printf '{changes}'"} | ({failing: "exit 1"} if failing else {})
@@ -19,8 +20,12 @@ class Release(unittest.TestCase):
                 (root / name).chmod(0o755)
             (root / "CHANGELOG.md").write_text(f"# Changes\n\n## {heading}\n\n## 1.1.0\n")
             shutil.copy(Path(__file__).resolve().parents[2] / "tools/release", root / "tools")
-            done = subprocess.run(
-                [root / "tools/release", *options], env={"PATH": f"{root}/bin:/usr/bin:/bin"}, capture_output=True, text=True, check=False)
+            (root / "tools/recordings.sha256").write_text(f"{hashlib.sha256(b'real').hexdigest()}  a.csv.gz\n")
+            environment = {"PATH": f"{root}/bin:/usr/bin:/bin"}
+            if recording:
+                (root / "a.csv.gz").write_bytes(recording)
+                environment["PHI_TRACES"] = folder
+            done = subprocess.run([root / "tools/release", *options], env=environment, capture_output=True, text=True, check=False)
         return done.returncode, (done.stderr or done.stdout).splitlines()[-1].strip()
 
     def test_a_release_ends_with_the_command_that_keeps_it(self):
@@ -33,6 +38,10 @@ class Release(unittest.TestCase):
 
     def test_the_programs_have_the_version_of_the_changelog(self):
         self.assertEqual(self.release("1.3.0"), (1, "tools/release: phi has the version 1.2.0, but CHANGELOG.md begins with 1.3.0"))
+
+    def test_it_needs_the_real_recordings(self):
+        self.assertIn("set PHI_TRACES", self.release("1.2.0", recording=None)[1])
+        self.assertIn("has other ones", self.release("1.2.0", recording=b"other")[1])
 
     def test_each_step_can_stop_it(self):
         for tool in (*TOOLS, ".venv/bin/python"):
