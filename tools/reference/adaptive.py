@@ -50,7 +50,7 @@ class Pace:
         self.weight += 1
         self.mean_stretch += (self.scale / interval - self.mean_stretch) / min(self.weight, 1024)
         if gap > self.peak:
-            is_repeated = self.silences > 1 or is_foreseen
+            is_repeated = (self.silences > 1 and not self.cover) or is_foreseen
             self.peak = gap if is_repeated else min(gap, max(4 * self.peak, 8 * interval))
         else:
             self.peak -= min(0.0285 * (self.peak - gap), gap * max(1 / 7, self.peak / 300))
@@ -198,7 +198,8 @@ def main() -> None:
     lives = {
         "lossy": (1, [1 + int(draw.expovariate(1.5)) + draw.uniform(-0.1, 0.1) for _ in range(1600)]),
         "stalls": (1, [gap for length in (9, 9, 40, 9, 9, 9) for gap in steps(1, length) + steps(50, 1)]),
-        "batches": (1, [gap for size in (20, 30, 22, 40, 25, 20) for gap in steps(1, size) + steps(size - 1, 0.002)] + steps(100, 1)),
+        "batches": (1, [gap for size in (20, 30, 22, 40, 25, 20) for gap in steps(1, size) + steps(size - 1, 0.002)]
+                    + [86_400, 20] + [0.002] * 19 + steps(100, 1)),
         "worker": (0, [gap * (30 if draw.random() < 0.1 else 1) for gap in steps(300, 1, 0.2)]),
         "bursts": (0, [gap for _ in range(12) for gap in steps(1, 2000, 0.6) + steps(9, 1)]),
         "changes": (0, steps(40, 3000, 0.5) + steps(320, 20, 0.5) + steps(100, 2)),

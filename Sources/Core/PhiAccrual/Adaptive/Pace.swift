@@ -117,7 +117,9 @@ struct Pace: Sendable {
         let isLongGap = isLong(arrival.length)
         if weight < .max { weight += 1 }
         meanStretch += max(Self.stretchRate, 1 / Float(weight)) * (stretch - meanStretch)
-        movePeak(towards: arrival.length, isRepeated: isForeseen || batches.silencesInARow > 1)
+        // Once the peak covers the batches, a much longer silence is an outage and no repetition.
+        let mayBeNewBatches = batches.silencesInARow > 1 && timeoutCoveringPeak == .zero
+        movePeak(towards: arrival.length, isRepeated: isForeseen || mayBeNewBatches)
         batches.observe(arrival, interval: interval, peak: peak, announced: announced)
         let addedDelay = arrival.length - Float(arrival.step) * interval
         delay = min(max(.zero, Self.delayKept * delay + addedDelay), peak)
