@@ -43,15 +43,15 @@ class Pace:
     @property
     def cover(self) -> float:
         keep_coming = not self.announced or self.silences > 2
-        return 1.5 * self.peak if keep_coming and self.missing < self.silence / 1.5 else 0
+        return 1.5 * self.peak if keep_coming and self.missing < min(self.silence, self.peak) / 1.5 else 0
 
     def observe(self, gap: float, rise: int, is_foreseen: bool) -> None:
         interval = self.interval
         self.weight += 1
         self.mean_stretch += (self.scale / interval - self.mean_stretch) / min(self.weight, 1024)
         if gap > self.peak:
-            is_repeated = (self.silences > 1 and not self.cover) or is_foreseen
-            self.peak = gap if is_repeated else min(gap, max(4 * self.peak, 8 * interval))
+            known = max(self.peak, self.silence) if self.silences > 1 else self.peak
+            self.peak = gap if is_foreseen else min(gap, max(4 * known, 8 * interval))
         else:
             self.peak -= min(0.0285 * (self.peak - gap), gap * max(1 / 7, self.peak / 300))
         self.missing += gap - self.announced if self.announced else (rise - 1) * interval - max(0, interval - gap)
@@ -60,8 +60,8 @@ class Pace:
             self.silences = min(4, self.silences + 1)
         elif alike(gap, self.announced, 1.25):
             self.silences = max(0, self.silences - 2 * gap / self.peak)
-        self.silence = min(self.silence, self.peak) if self.announced else self.peak
-        self.missing = min(max(0, self.missing), self.silence)
+        self.silence = self.silence if self.announced else self.peak
+        self.missing = min(max(0, self.missing), self.silence, self.peak)
 
         step = gap / rise
         side = (step > 1.25 * self.mean) - (step < self.mean / 1.25)

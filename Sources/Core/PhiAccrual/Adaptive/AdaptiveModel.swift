@@ -126,6 +126,8 @@ package struct AdaptiveModel: ArrivalModel {
             }
             return
         }
+        // The distribution is fitted only if a level needs it, and then serves all levels.
+        var fitted: GapDistribution?
         // The levels go from the least certain one to the most certain one.
         for level in rules.indices {
             let rule = rules[level]
@@ -137,7 +139,7 @@ package struct AdaptiveModel: ArrivalModel {
                 )
             }
             if rule.needsChoice, levels[level].threshold == nil || isChoiceDue(after: arrival) {
-                chooseThreshold(of: &levels[level], under: rule, maximum: maximum)
+                chooseThreshold(of: &levels[level], on: &fitted, under: rule, maximum: maximum)
             }
             let timeout = bounds.timeout(
                 learned: silenceAtThreshold(of: levels[level], under: rule), stalls: stalls, under: rule,
@@ -156,9 +158,11 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     @inline(never) private mutating func chooseThreshold(
-        of level: inout AdaptiveLevel, under rule: TimeoutRule, maximum: TimeSpan
+        of level: inout AdaptiveLevel, on fitted: inout GapDistribution?, under rule: TimeoutRule, maximum: TimeSpan
     ) {
-        level.chooseThreshold(on: distribution, under: rule, pace: pace, age: samples, maximum: maximum)
+        let gaps = fitted ?? distribution
+        fitted = gaps
+        level.chooseThreshold(on: gaps, under: rule, pace: pace, age: samples, maximum: maximum)
     }
 
     /// The silence at which φ reaches a level's threshold, in nanoseconds.

@@ -5,12 +5,12 @@ import BinaryCoding
 /// After a gateway's silence, the late heartbeats arrive in a batch, so the node was alive all the time. After a freeze, they stay
 /// missing. Each new silence is judged by its own heartbeats, so an earlier one cannot decide for long.
 struct BatchEvidence: Sendable {
-    /// The length of the last silence, but at most the peak.
+    /// The length of the last silence.
     private var silence = TimeSpan.zero
-    /// The part of that silence whose heartbeats have not arrived.
+    /// The part of that silence whose heartbeats have not arrived, but at most the peak.
     private var missing = TimeSpan.zero
     /// How many silences have followed each other with hardly any punctual heartbeats between them. It needs an announced interval.
-    private(set) var silencesInARow: Float = 0
+    private var silencesInARow: Float = 0
 
     /// A gap is a silence if it exceeds this many announced intervals. The default maximum covers shorter gaps anyway.
     private static let shortestSilence: Float = 10
@@ -28,9 +28,12 @@ struct BatchEvidence: Sendable {
         silencesInARow = Self.maxSilencesInARow
     }
 
+    /// The last silence if it has followed another one, and otherwise zero.
+    var repeatedSilence: TimeSpan { silencesInARow > 1 ? silence : .zero }
+
     /// A node without an announced interval has promised nothing, so its long gaps need not come in a row.
-    func excusesLongGaps(isAnnounced: Bool) -> Bool {
-        guard missing < Self.maxMissing * silence else { return false }
+    func excuses(peak: TimeSpan, isAnnounced: Bool) -> Bool {
+        guard missing < Self.maxMissing * min(silence, peak) else { return false }
         return !isAnnounced || silencesInARow > Self.maxOutages
     }
 
@@ -47,13 +50,12 @@ struct BatchEvidence: Sendable {
             silence = peak
             silencesInARow = 0
         }
-        silence = min(silence, peak)
-        missing = min(max(.zero, missing), silence)
+        missing = min(max(.zero, missing), min(silence, peak))
     }
 
     @inline(always) private mutating func countSilences(_ gap: TimeSpan, peak: TimeSpan, announced: TimeSpan) {
         if gap > Self.shortestSilence * announced {
-            silence = gap
+            silence = min(gap, .longest)
             silencesInARow = min(silencesInARow + 1, Self.maxSilencesInARow)
         } else if silencesInARow > 0, gap.isWithin(factor: Pace.tolerance, of: announced) {
             // Punctual heartbeats for half as long as the peak make up for one silence.

@@ -117,9 +117,7 @@ struct Pace: Sendable {
         let isLongGap = isLong(arrival.length)
         if weight < .max { weight += 1 }
         meanStretch += max(Self.stretchRate, 1 / Float(weight)) * (stretch - meanStretch)
-        // Once the peak covers the batches, a much longer silence is an outage and no repetition.
-        let mayBeNewBatches = batches.silencesInARow > 1 && timeoutCoveringPeak == .zero
-        movePeak(towards: arrival.length, isRepeated: isForeseen || mayBeNewBatches)
+        movePeak(towards: arrival.length, isForeseen: isForeseen)
         batches.observe(arrival, interval: interval, peak: peak, announced: announced)
         let addedDelay = arrival.length - Float(arrival.step) * interval
         delay = min(max(.zero, Self.delayKept * delay + addedDelay), peak)
@@ -134,11 +132,12 @@ struct Pace: Sendable {
         self = Pace(interval: arrival.lengthPerStep, peak: arrival.length, weight: 1)
     }
 
-    /// - Parameter isRepeated: Whether such gaps are known to repeat. The peak alone forgets that during a long batch.
-    @inline(always) private mutating func movePeak(towards gap: TimeSpan, isRepeated: Bool) {
+    @inline(always) private mutating func movePeak(towards gap: TimeSpan, isForeseen: Bool) {
         if gap > peak {
-            let highest = max(Self.maxSurprise * peak, Self.singlePeak * interval)
-            peak = isRepeated ? gap : min(gap, highest)
+            // The peak decays while a long batch arrives, so the silence before that batch counts too.
+            let known = max(peak, batches.repeatedSilence)
+            let highest = max(Self.maxSurprise * known, Self.singlePeak * interval)
+            peak = isForeseen ? gap : min(gap, highest)
         } else {
             let furthestFall = max(Self.maxFall, peak / Self.peakMemory) * gap
             peak -= min(Self.peakRate * (peak - gap), furthestFall)
@@ -170,7 +169,7 @@ struct Pace: Sendable {
         mean = min(max(time, Self.shortestInterval), .longest)
         peak = min(max(peak, mean), .longest)
         interval = mean.isWithin(factor: Self.tolerance, of: announced) ? announced : mean
-        let isPeakNormal = batches.excusesLongGaps(isAnnounced: announced > .zero)
+        let isPeakNormal = batches.excuses(peak: peak, isAnnounced: announced > .zero)
         timeoutCoveringPeak = isPeakNormal ? min(Self.peakMargin * peak, .longest) : .zero
         assert(interval > .zero && peak >= mean, "the scale divides by the interval, and no peak is below the mean")
     }

@@ -302,6 +302,18 @@ import Testing
         }
     }
 
+    @Test(arguments: 0..<8) func `does not take one outage of a gateway for the period of its batches`(
+        batchesBefore: Int
+    ) throws {
+        var node = IsolatedNode([.price(1000)], announcedInterval: .seconds(1))
+        let silences: [Int64] = Array(repeating: .seconds(30), count: batchesBefore) + [.days(1), .seconds(30)]
+        for silence in silences {
+            node.observe(silence)
+            for _ in 1..<30 { node.observe(.milliseconds(1)) }
+        }
+        #expect(try #require(node.timeout(0)) < .seconds(300))
+    }
+
     @Test func `fits into 408 bytes`() {
         #expect(MemoryLayout<AdaptiveModel>.stride <= 408)
     }
