@@ -24,47 +24,53 @@ enum Area: String {
     let pkgConfigOfYAML: String? = "yaml-0.1"
 #endif
 
+// The names of modules must be unique among all packages of a program. So each module that is no product begins with `Phi`.
 let base: [Target] = [
-    .cLibrary("CZeroMQ", pkgConfig: pkgConfigOfZeroMQ, [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
-    .cLibrary("CSodium", pkgConfig: pkgConfigOfSodium, [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
-    .cLibrary("CSQLite", [.apt(["libsqlite3-dev"])]),
-    .cLibrary("CYaml", pkgConfig: pkgConfigOfYAML, [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
-    .cLibrary("CZlib", [.apt(["zlib1g-dev"])]),
-    .cLibrary("CCurl", [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
-    .cLibrary("CAres", [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
-    .cLibrary("CLinux"),
-    .cLibrary("CPrefetch"),
-    .cLibrary("CMath"),
-    .module(.base, "Basics", settings: .computing),
-    .module(.base, "BinaryCoding", settings: .computing),
-    .module(.base, "PlainText", settings: .computing),
+    .cLibrary("PhiCZeroMQ", pkgConfig: pkgConfigOfZeroMQ, [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
+    .cLibrary("PhiCSodium", pkgConfig: pkgConfigOfSodium, [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
+    .cLibrary("PhiCSQLite", [.apt(["libsqlite3-dev"])]),
+    .cLibrary("PhiCYaml", pkgConfig: pkgConfigOfYAML, [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
+    .cLibrary("PhiCZlib", [.apt(["zlib1g-dev"])]),
+    .cLibrary("PhiCCurl", [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
+    .cLibrary("PhiCAres", [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
+    .cLibrary("PhiCLinux"),
+    .cLibrary("PhiCPrefetch"),
+    .cLibrary("PhiCMath"),
+    .module(.base, "PhiBasics", settings: .computing),
+    .module(.base, "PhiBinaryCoding", settings: .computing),
+    .module(.base, "PhiPlainText", settings: .computing),
     // What differs between operating systems.
-    .module(.base, "Platform", ["CLinux", "PlainText"], folder: "Platform/System"),
-    .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
-    .target(name: "CReplacements", path: "Sources/Base/Platform/CReplacements"),
-    .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
-    .module(.base, "CivilTime", ["Basics", "Platform"], settings: .computing),
-    .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
-    .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
-    .module(.base, "Invitations", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
-    .module(.base, "Curl", ["Basics", "CCurl", "EventLoop", "Platform"]),
-    .module(.base, "DurableFiles", ["Basics", "BinaryCoding", "CSodium", "Platform"]),
-    .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
+    .module(.base, "PhiPlatform", ["PhiCLinux", "PhiPlainText"], folder: "Platform/System"),
+    .target(name: "PhiCRandomFill", path: "Sources/Base/Platform/CRandomFill"),
+    .target(name: "PhiCReplacements", path: "Sources/Base/Platform/CReplacements"),
+    .module(.base, "PhiPlatformFoundation", folder: "Platform/Foundation"),
+    .module(.base, "PhiCivilTime", ["PhiBasics", "PhiPlatform"], settings: .computing),
+    .module(.base, "PhiZeroMQ", ["PhiCRandomFill", "PhiCZeroMQ", "PhiPlatform"]),
+    .module(.base, "PhiEventLoop", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
+    .module(.base, "PhiInvitations", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
+    .module(.base, "PhiCurl", ["PhiBasics", "PhiCCurl", "PhiEventLoop", "PhiPlatform"]),
+    .module(.base, "PhiDurableFiles", ["PhiBasics", "PhiBinaryCoding", "PhiCSodium", "PhiPlatform"]),
+    .module(.base, "PhiChildProcesses", ["PhiBasics", "PhiPlatform", "PhiPlatformFoundation"]),
 ]
 
 let core: [Target] = [
-    .module(.core, "HeartbeatFormat", ["Basics", "CSodium", "PlatformFoundation"]),
-    .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
-    .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
-    .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
-    .module(.core, "Tuning", ["HeartbeatProtocol", "PhiAccrual"], settings: .computing),
+    .module(.core, "PhiHeartbeatFormat", ["PhiBasics", "PhiCSodium", "PhiPlatformFoundation"]),
     .module(
-        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", "Tuning", .heap, .ordered],
+        .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiCPrefetch"], folder: "PhiAccrual",
         settings: .computing),
-    .module(.core, "Probes", ["HeartbeatFormat", "PhiAccrual"]),
+    .module(
+        .core, "PhiHeartbeatProtocol",
+        ["PhiAccrual", "PhiBasics", "PhiHeartbeatFormat", "PhiPlatform", "PhiPlatformFoundation"]),
+    .module(.core, "PhiGossip", ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol"], settings: .computing),
+    .module(.core, "PhiTuning", ["PhiAccrual", "PhiHeartbeatProtocol"], settings: .computing),
+    .module(
+        .core, "PhiIncidents",
+        ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiTuning", .heap, .ordered],
+        settings: .computing),
+    .module(.core, "PhiProbes", ["PhiAccrual", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
     .target(
-        name: "NetworkProfiles", dependencies: ["HeartbeatProtocol", "PhiAccrual", "PlatformFoundation"],
+        name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiHeartbeatProtocol", "PhiPlatformFoundation"],
         path: "Models",
         exclude: ["Lifecycle", "README.md"], resources: [.embedInCode("Network")], swiftSettings: .strict),
 ]
@@ -72,273 +78,311 @@ let core: [Target] = [
 let clients: [Target] = [
     .module(
         .clients, "HeartbeatPublisher",
-        ["Basics", "EventLoop", "HeartbeatFormat", "Invitations", "PlainText", "Platform", "ZeroMQ"]),
+        [
+            "PhiBasics", "PhiEventLoop", "PhiHeartbeatFormat", "PhiInvitations", "PhiPlainText", "PhiPlatform",
+            "PhiZeroMQ",
+        ]),
     .module(
-        .clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "Invitations", "PhiAccrual", "ZeroMQ"],
+        .clients, "PhiClient", ["PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiZeroMQ"],
+        folder: "PhiClient",
         settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
-    .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
+    .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle], folder: "PhiClientLifecycle"),
     .module(
-        .clients, "EventHooks",
-        ["ChildProcesses", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "Platform"]),
+        .clients, "PhiEventHooks",
+        ["PhiAccrual", "PhiChildProcesses", "PhiClient", "PhiDurableFiles", "PhiHeartbeatProtocol", "PhiPlatform"]),
     .module(
-        .clients, "Notifications",
+        .clients, "PhiNotifications",
         [
-            "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "DurableFiles", "EventLoop", "HeartbeatProtocol",
-            "Incidents", "PhiAccrual", "Platform", "PlatformFoundation", "ZeroMQ",
+            "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiCSodium", "PhiCurl", "PhiDurableFiles",
+            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiPlatform", "PhiPlatformFoundation", "PhiZeroMQ",
         ], settings: .computing),
     .module(
-        .clients, "LoadGenerator", ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"]),
+        .clients, "PhiLoadGenerator",
+        ["HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiZeroMQ"]),
 ]
 
 let analysis: [Target] = [
-    .module(.analysis, "Traces", ["Basics", "CivilTime", "CZlib", "PlainText", "Platform"], settings: .computing),
-    .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "PlainText", "Platform", "Traces"]),
     .module(
-        .analysis, "Evaluation",
-        ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", "Platform", "Recordings", "Traces", "Tuning"],
+        .analysis, "PhiTraces", ["PhiBasics", "PhiCivilTime", "PhiCZlib", "PhiPlainText", "PhiPlatform"],
         settings: .computing),
     .module(
-        .analysis, "Comparison",
-        ["CMath", "CSodium", "Evaluation", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces"],
+        .analysis, "PhiRecordings",
+        ["PhiAccrual", "PhiBinaryCoding", "PhiCZlib", "PhiPlainText", "PhiPlatform", "PhiTraces"]),
+    .module(
+        .analysis, "PhiEvaluation",
+        [
+            "PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiPlatform", "PhiRecordings",
+            "PhiTraces", "PhiTuning",
+        ],
         settings: .computing),
     .module(
-        .analysis, "Simulation", ["CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", .heap],
+        .analysis, "PhiComparison",
+        [
+            "PhiAccrual", "PhiCMath", "PhiCSodium", "PhiEvaluation", "PhiNetworkProfiles", "PhiPlatform",
+            "PhiRecordings", "PhiTraces",
+        ],
         settings: .computing),
     .module(
-        .analysis, "Planning",
-        ["Charts", "CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", "Simulation", "Traces"],
+        .analysis, "PhiSimulation",
+        ["PhiAccrual", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol", .heap],
         settings: .computing),
-    .module(.analysis, "Charts", ["CMath"]),
-    .module(.analysis, "ArrivalReport", ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"]),
     .module(
-        .analysis, "ComparisonReport",
-        ["ArrivalReport", "Charts", "Comparison", "Evaluation", "HeartbeatProtocol", "PhiAccrual"]),
+        .analysis, "PhiPlanning",
+        [
+            "PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol",
+            "PhiSimulation", "PhiTraces",
+        ],
+        settings: .computing),
+    .module(.analysis, "PhiCharts", ["PhiCMath"]),
+    .module(
+        .analysis, "PhiArrivalReport", ["PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiHeartbeatProtocol"]),
+    .module(
+        .analysis, "PhiComparisonReport",
+        ["PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiComparison", "PhiEvaluation", "PhiHeartbeatProtocol"]),
 ]
 
 let services: [Target] = [
-    .module(.services, "Roles", ["CSodium", "HeartbeatProtocol", "Invitations", "PhiAccrual", "Platform", "ZeroMQ"]),
     .module(
-        .services, "ReceivingService",
+        .services, "PhiRoles",
+        ["PhiAccrual", "PhiCSodium", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform", "PhiZeroMQ"]),
+    .module(
+        .services, "PhiReceivingService",
         [
-            "EventLoop", "HeartbeatProtocol", "Invitations", "PhiAccrual", "Platform", "Roles", "ZeroMQ", .logging,
+            "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform", "PhiRoles",
+            "PhiZeroMQ", .logging,
             .serviceLifecycle,
         ]),
-    // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
     .module(
         .services, "PhiConfiguration",
         [
-            "CivilTime", "CYaml", "HeartbeatProtocol", "Incidents", "Invitations", "NetworkProfiles", "Notifications",
-            "PhiAccrual", "PlainText", "Platform", "PlatformFoundation", "Probes", "Roles", "ZeroMQ",
-        ], settings: .cold),
+            "PhiAccrual", "PhiCivilTime", "PhiCYaml", "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations",
+            "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiProbes", "PhiRoles", "PhiZeroMQ",
+        ], folder: "PhiConfiguration", settings: .cold),
     .module(
-        .services, "StateStore",
+        .services, "PhiStateStore",
         [
-            "BinaryCoding", "CSQLite", "CZlib", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "Platform",
-            "PlatformFoundation", .deque,
+            "PhiAccrual", "PhiBinaryCoding", "PhiCSQLite", "PhiCZlib", "PhiDurableFiles", "PhiHeartbeatProtocol",
+            "PhiPlatform", "PhiPlatformFoundation", .deque,
         ], settings: .computing),
     .module(
-        .services, "DetectorService",
+        .services, "PhiDetectorService",
         [
-            "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
-            "Notifications", "PhiAccrual", "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService",
-            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging,
+            "PhiAccrual", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation", "PhiEventLoop",
+            "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiStateStore", "PhiTuning", "PhiZeroMQ", .deque,
+            .heap, .logging,
             .serviceLifecycle,
         ]),
     .module(
-        .services, "DetectorHTTP",
+        .services, "PhiDetectorHTTP",
         [
-            "ArrivalReport", "Charts", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual",
-            "PhiConfiguration", "Platform", "ReceivingService", "Roles", .httpTypes, .hummingbird, .logging, .nioCore,
+            "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
+            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiRoles", .httpTypes,
+            .hummingbird, .logging, .nioCore,
             .nioHTTPTypes, .nioPosix,
-        ], exclude: ["Page"], plugins: ["EmbedPage"]),
+        ], exclude: ["Page"], plugins: ["PhiEmbedPage"]),
     .module(
-        .services, "DetectorCluster",
+        .services, "PhiDetectorCluster",
         [
-            "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
-            "Incidents", "Notifications", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Roles", "StateStore", .deque,
+            "HeartbeatPublisher", "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiCurl", "PhiDetectorService",
+            "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications",
+            "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore", .deque,
             .logging,
             .serviceLifecycle,
         ], settings: .computing),
     .module(
-        .services, "HeartbeatRelay",
+        .services, "PhiHeartbeatRelay",
         [
-            "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ReceivingService", "ZeroMQ", .logging,
+            "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiZeroMQ",
+            .logging,
             .serviceLifecycle,
         ]),
     .module(
-        .services, "Prober",
+        .services, "PhiProber",
         [
-            "CAres", "CCurl", "ChildProcesses", "Curl", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
-            "PhiAccrual", "Platform", "Probes", "ReceivingService", "ZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "PhiAccrual", "PhiCAres", "PhiCCurl", "PhiChildProcesses", "PhiCurl", "PhiEventLoop",
+            "PhiHeartbeatProtocol", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiZeroMQ", .logging,
+            .serviceLifecycle,
         ]),
     .module(
-        .services, "GossipService",
+        .services, "PhiGossipService",
         [
-            "DurableFiles", "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual",
-            "ReceivingService", "Roles", "ZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "PhiAccrual", "PhiDurableFiles", "PhiEventLoop", "PhiGossip", "PhiHeartbeatProtocol",
+            "PhiReceivingService", "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
-    .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
+    .plugin(name: "PhiEmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
 ]
 
 let programs: [Target] = [
     .module(
-        .programs, "CommandSupport",
+        .programs, "PhiCommandSupport",
         [
-            "Basics", "ChildProcesses", "EventLoop", "Invitations", "Platform", "PlatformFoundation", "ZeroMQ",
+            "PhiBasics", "PhiChildProcesses", "PhiEventLoop", "PhiInvitations", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiZeroMQ",
             .argumentParser, .unixSignals,
         ]),
     .module(
-        .programs, "NodeCommands",
+        .programs, "PhiNodeCommands",
         [
-            "Basics", "ChildProcesses", "CommandSupport", "EventLoop", "HeartbeatFormat", "HeartbeatPublisher",
-            "Invitations", "Platform", "ZeroMQ", .argumentParser,
+            "HeartbeatPublisher", "PhiBasics", "PhiChildProcesses", "PhiCommandSupport", "PhiEventLoop",
+            "PhiHeartbeatFormat", "PhiInvitations", "PhiPlatform", "PhiZeroMQ", .argumentParser,
         ]),
     // What commands do for each event or heartbeat. It is not in PhiCommands, which is built without optimisation.
     .module(
-        .programs, "Watching",
+        .programs, "PhiWatching",
         [
-            "ArrivalReport", "CommandSupport", "DetectorCluster", "DurableFiles", "Evaluation", "EventHooks",
-            "EventLoop", "HeartbeatProtocol",
-            "Incidents",
-            "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "PlainText", "Platform", "Recordings",
-            "Traces", "ZeroMQ",
+            "PhiAccrual", "PhiArrivalReport", "PhiClient", "PhiCommandSupport", "PhiConfiguration",
+            "PhiDetectorCluster", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop",
+            "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiRecordings",
+            "PhiTraces", "PhiZeroMQ",
         ]),
     .module(
         .programs, "PhiCommands",
         [
-            "ArrivalReport", "ChildProcesses", "CivilTime", "CommandSupport", "Comparison", "ComparisonReport",
-            "DetectorCluster", "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks",
-            "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
-            "Invitations", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications",
-            "PhiAccrual", "PhiClient", "PhiConfiguration", "PlainText", "Planning", "Platform", "PlatformFoundation",
-            "Prober", "Probes", "ReceivingService", "Recordings", "Roles", "Simulation", "StateStore", "Traces",
-            "Watching", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
-        ], settings: .cold),
-    .program("phi", ["CommandSupport", "CReplacements", "PhiCommands"]),
-    .program("phi-beat", ["Basics", "CommandSupport", "CReplacements", "NodeCommands", .argumentParser]),
+            "HeartbeatPublisher", "PhiAccrual", "PhiArrivalReport", "PhiChildProcesses", "PhiCivilTime", "PhiClient",
+            "PhiCommandSupport", "PhiComparison", "PhiComparisonReport", "PhiConfiguration", "PhiDetectorCluster",
+            "PhiDetectorHTTP", "PhiDetectorService", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks",
+            "PhiEventLoop", "PhiGossip", "PhiGossipService", "PhiHeartbeatProtocol", "PhiHeartbeatRelay",
+            "PhiInvitations", "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications",
+            "PhiPlainText", "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes",
+            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces",
+            "PhiWatching", "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
+        ], folder: "PhiCommands", settings: .cold),
+    .program("phi", ["PhiCommands", "PhiCommandSupport", "PhiCReplacements"]),
+    .program("phi-beat", ["PhiBasics", "PhiCommandSupport", "PhiCReplacements", "PhiNodeCommands", .argumentParser]),
 ]
 
 // Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use real sockets.
 let tests: [Target] = [
     .target(
-        name: "TestSupport", dependencies: ["CZlib", "PhiAccrual"], path: "Tests/TestSupport", swiftSettings: .strict),
+        name: "PhiTestSupport", dependencies: ["PhiAccrual", "PhiCZlib"], path: "Tests/TestSupport",
+        swiftSettings: .strict),
     .target(
-        name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
-    .target(name: "CSerialTests", path: "Tests/CSerialTests"),
-    .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
-    .tests(.base, "CivilTimeTests", ["CivilTime", "Platform"]),
-    .tests(.base, "CurlTests", ["Curl"]),
-    .tests(.base, "DurableFilesTests", ["DurableFiles"]),
-    .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
-    .tests(.base, "PlainTextTests", ["PlainText"]),
-    .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
+        name: "PhiSocketTestSupport", dependencies: ["PhiZeroMQ"], path: "Tests/SocketTestSupport",
+        swiftSettings: .strict),
+    .target(name: "PhiCSerialTests", path: "Tests/CSerialTests"),
+    .tests(.base, "BinaryCodingTests", ["PhiBinaryCoding"]),
+    .tests(.base, "CivilTimeTests", ["PhiCivilTime", "PhiPlatform"]),
+    .tests(.base, "CurlTests", ["PhiCurl"]),
+    .tests(.base, "DurableFilesTests", ["PhiDurableFiles"]),
+    .tests(.base, "EventLoopTests", ["PhiAccrual", "PhiEventLoop", "PhiSocketTestSupport", "PhiZeroMQ"]),
+    .tests(.base, "PlainTextTests", ["PhiPlainText"]),
+    .tests(.base, "ZeroMQTests", ["PhiEventLoop", "PhiPlatform", "PhiSocketTestSupport", "PhiZeroMQ"]),
     .tests(
         .core, "GossipTests",
-        ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"]),
-    .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
+        ["PhiAccrual", "PhiGossip", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"]),
+    .tests(.core, "HeartbeatProtocolTests", ["PhiAccrual", "PhiHeartbeatProtocol", "PhiTestSupport"]),
     .tests(
         .core, "IncidentsTests",
         [
-            "BinaryCoding", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "PhiAccrual", "Simulation",
-            "TestSupport",
+            "PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNetworkProfiles",
+            "PhiSimulation", "PhiTestSupport",
         ],
         exclude: ["Golden"]),
-    .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
+    .tests(.core, "NetworkProfilesTests", ["PhiAccrual", "PhiNetworkProfiles"]),
     .tests(
-        .core, "PhiAccrualTests", ["BinaryCoding", "PhiAccrual", "TestSupport"], exclude: ["Golden", "References"]),
-    .tests(.core, "ProbesTests", ["HeartbeatFormat", "PhiAccrual", "Probes", "TestSupport"]),
+        .core, "PhiAccrualTests", ["PhiAccrual", "PhiBinaryCoding", "PhiTestSupport"],
+        exclude: ["Golden", "References"]),
+    .tests(.core, "ProbesTests", ["PhiAccrual", "PhiHeartbeatFormat", "PhiProbes", "PhiTestSupport"]),
     .tests(
         .clients, "EventHooksTests",
-        ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
-    .tests(.clients, "HeartbeatPublisherTests", ["Basics", "HeartbeatPublisher"]),
-    .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
+        ["PhiAccrual", "PhiChildProcesses", "PhiEventHooks", "PhiHeartbeatProtocol", "PhiTestSupport"]),
+    .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher", "PhiBasics"]),
+    .tests(.clients, "LoadGeneratorTests", ["PhiAccrual", "PhiLoadGenerator"]),
     .tests(
         .clients, "NotificationsTests",
-        ["Curl", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual", "TestSupport"]),
-    .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient", "TestSupport"]),
-    .tests(.analysis, "ChartsTests", ["Charts", "PhiAccrual", "TestSupport"]),
+        ["PhiAccrual", "PhiCurl", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiTestSupport"]),
+    .tests(.clients, "PhiClientTests", ["PhiAccrual", "PhiClient", "PhiHeartbeatProtocol", "PhiTestSupport"]),
+    .tests(.analysis, "ChartsTests", ["PhiAccrual", "PhiCharts", "PhiTestSupport"]),
     .tests(
         .analysis, "ComparisonReportTests",
-        ["ArrivalReport", "Comparison", "ComparisonReport", "Evaluation", "PhiAccrual", "TestSupport"]),
+        ["PhiAccrual", "PhiArrivalReport", "PhiComparison", "PhiComparisonReport", "PhiEvaluation", "PhiTestSupport"]),
     .tests(
         .analysis, "ComparisonTests",
-        ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Recordings", "TestSupport", "Traces"]),
+        [
+            "PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiRecordings", "PhiTestSupport",
+            "PhiTraces",
+        ]),
     .tests(
         .analysis, "EvaluationTests",
         [
-            "BinaryCoding", "Evaluation", "HeartbeatProtocol", "PhiAccrual", "Recordings", "TestSupport", "Traces",
-            "Tuning",
+            "PhiAccrual", "PhiBinaryCoding", "PhiEvaluation", "PhiHeartbeatProtocol", "PhiRecordings", "PhiTestSupport",
+            "PhiTraces", "PhiTuning",
         ], exclude: ["Fixtures"]),
     .tests(
-        .analysis, "PlanningTests", ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Simulation", "Traces"]),
+        .analysis, "PlanningTests",
+        ["PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTraces"]),
     .tests(
-        .analysis, "RecordingsTests", ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"],
+        .analysis, "RecordingsTests",
+        ["PhiAccrual", "PhiBinaryCoding", "PhiRecordings", "PhiTestSupport", "PhiTraces"],
         exclude: ["Golden"]),
     .tests(
         .analysis, "SimulationTests",
-        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
+        ["PhiAccrual", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"],
         exclude: ["Scenarios"]),
-    .tests(.analysis, "TracesTests", ["CZlib", "TestSupport", "Traces"], exclude: ["Fixtures"]),
+    .tests(.analysis, "TracesTests", ["PhiCZlib", "PhiTestSupport", "PhiTraces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
         [
-            "HeartbeatProtocol", "NetworkProfiles", "Notifications", "PhiAccrual", "PhiConfiguration", "Platform",
-            "Probes",
+            "PhiAccrual", "PhiConfiguration", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiNotifications",
+            "PhiPlatform", "PhiProbes",
         ]),
     .tests(
         .services, "DetectorClusterTests",
         [
-            "DetectorCluster", "DetectorService", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
-            "PhiClient", "StateStore", "TestSupport",
+            "PhiAccrual", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiHeartbeatProtocol",
+            "PhiIncidents", "PhiNotifications", "PhiStateStore", "PhiTestSupport",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
         [
-            "DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "Roles",
-            "TestSupport", .nioCore, .nioEmbedded,
+            "PhiAccrual", "PhiConfiguration", "PhiDetectorHTTP", "PhiDetectorService", "PhiHeartbeatProtocol",
+            "PhiRoles", "PhiTestSupport", .nioCore, .nioEmbedded,
         ],
         exclude: ["Golden"]),
     .tests(
         .services, "DetectorServiceTests",
         [
-            "ArrivalReport", "BinaryCoding", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol",
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "Incidents", "NetworkProfiles", "PhiAccrual",
-            "PhiClient",
-            "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService", "Recordings", "Roles",
-            "Simulation", "StateStore", "TestSupport", "Tuning", "ZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiBinaryCoding",
+            "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
+            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNetworkProfiles", "PhiPlatform",
+            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport",
+            "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
         [
-            "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "PhiAccrual", "ReceivingService",
-            "TestSupport", "ZeroMQ", .logging,
+            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiHeartbeatRelay",
+            "PhiReceivingService", "PhiTestSupport", "PhiZeroMQ", .logging,
         ]),
-    .tests(.services, "RolesTests", ["HeartbeatProtocol", "Invitations", "PhiAccrual", "Roles", "ZeroMQ"]),
+    .tests(.services, "RolesTests", ["PhiAccrual", "PhiHeartbeatProtocol", "PhiInvitations", "PhiRoles", "PhiZeroMQ"]),
     .tests(
         .services, "StateStoreTests",
-        ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport"],
+        ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol", "PhiPlatform", "PhiStateStore", "PhiTestSupport"],
         exclude: ["Golden"]),
     .tests(
         .programs, "FuzzTests",
         [
-            "BinaryCoding", "CivilTime", "DetectorCluster", "DetectorHTTP", "DetectorService", "Evaluation",
-            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "Invitations", "NetworkProfiles", "Notifications",
-            "PhiAccrual", "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles", "Simulation",
-            "StateStore", "TestSupport", "Traces", "ZeroMQ",
+            "PhiAccrual", "PhiBinaryCoding", "PhiCivilTime", "PhiCommands", "PhiConfiguration", "PhiDetectorCluster",
+            "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks", "PhiGossip",
+            "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications",
+            "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore",
+            "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",
         [
-            "CivilTime", "CommandSupport", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient",
-            "PhiCommands", "PhiConfiguration", "Planning", "Watching", .argumentParser,
+            "PhiAccrual", "PhiCivilTime", "PhiClient", "PhiCommands", "PhiCommandSupport", "PhiConfiguration",
+            "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiPlanning", "PhiWatching", .argumentParser,
         ]),
     .tests(
         .programs, "SystemTests",
         [
-            "BinaryCoding", "ChildProcesses", "Comparison", "CSerialTests", "HeartbeatProtocol", "phi", "PhiAccrual",
-            "PhiClient", "PhiConfiguration", "Platform", "Recordings", "StateStore", "TestSupport", "ZeroMQ",
+            "phi", "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiClient", "PhiComparison",
+            "PhiConfiguration", "PhiCSerialTests", "PhiHeartbeatProtocol", "PhiPlatform", "PhiRecordings",
+            "PhiStateStore", "PhiTestSupport", "PhiZeroMQ",
         ], exclude: ["Scripts"]),
 ]
 
@@ -386,12 +430,13 @@ if Context.environment["PHI_BENCHMARKS"] != nil {
         .executableTarget(
             name: "Heartbeats",
             dependencies: [
-                "Floors", "HeartbeatProtocol", "PhiAccrual", .product(name: "Benchmark", package: "benchmark"),
+                "Floors", "PhiAccrual", "PhiHeartbeatProtocol", .product(name: "Benchmark", package: "benchmark"),
             ],
             path: "tools/benchmarks/Benchmarks/Heartbeats",
             plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")]),
         .executableTarget(
-            name: "Service", dependencies: ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "ZeroMQ"],
+            name: "Service",
+            dependencies: ["PhiAccrual", "PhiClient", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiZeroMQ"],
             path: "tools/benchmarks/Service"),
     ]
 }
@@ -413,13 +458,14 @@ if let modules = Context.environment["PHI_TEST_MODULES"] {
 }
 
 extension Target {
-    /// - Parameter folder: In its area, if it is not the name.
+    /// - Parameter folder: The folder in its area. By default, that is the name without the prefix `Phi`.
     static func module(
         _ area: Area, _ name: String, _ dependencies: [Dependency] = [], folder: String? = nil,
         settings: [SwiftSetting] = .strict, exclude: [String] = [], plugins: [PluginUsage]? = nil
     ) -> Target {
         .target(
-            name: name, dependencies: dependencies, path: "Sources/\(area.rawValue)/\(folder ?? name)",
+            name: name, dependencies: dependencies,
+            path: "Sources/\(area.rawValue)/\(folder ?? String(name.trimmingPrefix("Phi")))",
             exclude: exclude, swiftSettings: settings, plugins: plugins)
     }
 
@@ -433,7 +479,7 @@ extension Target {
     }
 
     static func program(_ name: String, _ dependencies: [Dependency]) -> Target {
-        // Lets libzmq find the function of `CRandomFill`. Only for the programs: the libraries must have no unsafe flags.
+        // Lets libzmq find the function of `PhiCRandomFill`. Only for the programs: the libraries must have no unsafe flags.
         let exportingRandomFill: [LinkerSetting] = [
             .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"], .when(platforms: [.linux]))
         ]
@@ -445,7 +491,9 @@ extension Target {
     static func cLibrary(_ name: String, pkgConfig: String? = nil, _ providers: [SystemPackageProvider]? = nil)
         -> Target
     {
-        .systemLibrary(name: name, path: "Sources/Base/C/\(name)", pkgConfig: pkgConfig, providers: providers)
+        .systemLibrary(
+            name: name, path: "Sources/Base/C/\(name.trimmingPrefix("Phi"))", pkgConfig: pkgConfig, providers: providers
+        )
     }
 }
 

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import PhiAccrual
-import PlatformFoundation
+import PhiPlatformFoundation
 
 extension NetworkProfile {
     /// Reads the text of a profile file.

@@ -1,4 +1,4 @@
-import ZeroMQ
+import PhiZeroMQ
 
 /// How long a test waits for an event that is certain to happen, in milliseconds. Only a failing test waits this long.
 package let eventTimeout = 20_000

@@ -1,5 +1,5 @@
-import CZlib
 import Foundation
+import PhiCZlib
 import Testing
 
 /// A file of an earlier version, in `Tests/Fixtures`.

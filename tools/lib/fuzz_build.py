@@ -19,22 +19,22 @@ DEBUG = ROOT / ".build/debug"
 FOLDER = ROOT / ".build/fuzz"
 TABLE = "FuzzTests"
 # The fuzzer sees the coverage of the modules that the table imports, and of these. They are optimised.
-ALSO_COVERED = {"Basics", "HeartbeatFormat", "PhiClient", "Platform"}
+ALSO_COVERED = {"PhiBasics", "PhiHeartbeatFormat", "PhiClient", "PhiPlatform"}
 # Specialising the detector for each model would take minutes, and speed up no parser.
 # Without the assertions of a debug build, an unsafe buffer is read beyond its end unnoticed.
 COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-assert-config", "Debug",
            "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
-USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|OrderedCollections|InternalCollectionsUtilities|ContainersPreview)\.build/"
+USED_PACKAGES = r"/(PhiCRandomFill|DequeModule|HeapModule|OrderedCollections|InternalCollectionsUtilities|ContainersPreview)\.build/"
 # Of these modules, only the files with parsers are compiled, and those that they need.
 PARTS = {
-    "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens SharedPing Transaction",
-    "DetectorHTTP": "Parameters PingURL",
-    "DetectorService": "ControlRequest+Reading RequestOutline",
-    "EventHooks": "CursorFile WatchRecord",
+    "PhiDetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens SharedPing Transaction",
+    "PhiDetectorHTTP": "Parameters PingURL",
+    "PhiDetectorService": "ControlRequest+Reading RequestOutline",
+    "PhiEventHooks": "CursorFile WatchRecord",
     "PhiClient": "EventCursor Exports Quorum",
     "PhiCommands": "TimeArgument",
-    "Simulation": "Scenario Scenario+Parsing ScenarioLine",
-    "TestSupport": "Fixture GoldenEntry TemporaryPath",
+    "PhiSimulation": "Scenario Scenario+Parsing ScenarioLine",
+    "PhiTestSupport": "Fixture GoldenEntry TemporaryPath",
 }
 
 
@@ -75,7 +75,7 @@ def build() -> Path:
         sys.exit("tools/fuzz: build phi first: swift build")
     commands = {command["moduleName"]: command for command in json.loads((DEBUG / "description.json").read_text())["swiftCommands"].values()}
     modules = own_modules({name: command["sources"] for name, command in commands.items()})
-    covered = imports(modules[TABLE]) - {"TestSupport"} | ALSO_COVERED | {TABLE}
+    covered = imports(modules[TABLE]) - {"PhiTestSupport"} | ALSO_COVERED | {TABLE}
     out = FOLDER / "modules"
     out.mkdir(parents=True, exist_ok=True)
     common = ["-I", str(out), "-I", str(DEBUG / "Modules"), *search_arguments(commands["PhiCommands"]["otherArguments"])]

@@ -1,6 +1,6 @@
-import Charts
-import Evaluation
-import HeartbeatProtocol
+import PhiCharts
+import PhiEvaluation
+import PhiHeartbeatProtocol
 
 // What the charts of the live page, of a replay, and of a comparison share.
 

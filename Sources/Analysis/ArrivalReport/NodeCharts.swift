@@ -1,7 +1,7 @@
-import Charts
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCharts
+import PhiEvaluation
+import PhiHeartbeatProtocol
 
 /// The charts of one live node.
 package struct NodeCharts {

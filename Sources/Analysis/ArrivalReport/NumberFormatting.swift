@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// Number formats of charts and reports.
 package enum NumberFormatting {

@@ -1,6 +1,6 @@
-import CMath
-import Evaluation
 import PhiAccrual
+import PhiCMath
+import PhiEvaluation
 
 /// What the report of a replay needs of its gaps. Its size depends on the number of nodes, and not on the length of the trace.
 package struct ReplayDigest {

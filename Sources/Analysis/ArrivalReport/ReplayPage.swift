@@ -1,7 +1,7 @@
-import Charts
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCharts
+import PhiEvaluation
+import PhiHeartbeatProtocol
 
 /// A replay as one self-contained HTML document.
 package struct ReplayPage {

@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// One direction of a chart: its range of values and their positions.
 package struct Axis: Hashable, Sendable {

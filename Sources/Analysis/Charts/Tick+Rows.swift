@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 // Round values over a range. All functions return an empty array for an invalid range.
 

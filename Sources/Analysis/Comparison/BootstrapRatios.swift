@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// How much a ratio varies between resamples of the same recording: the block bootstrap.
 ///

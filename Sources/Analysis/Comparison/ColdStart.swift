@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// How detectors perform on nodes without history: mistakes and timeouts during the first heartbeats.
 ///

@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 
 /// The comparisons on several traces together.
 package struct ComparisonResults: Sendable, Encodable {

@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 
 /// All detectors on one trace, each over the range of its one free parameter.
 ///

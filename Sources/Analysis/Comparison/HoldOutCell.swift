@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// A parameter chosen on the first half of a recording, and its result on the second half.
 package struct Transfer: Hashable, Sendable, Encodable {

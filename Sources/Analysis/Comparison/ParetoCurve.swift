@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// The trade-off of one detector on one trace, over the range of its parameter: timeout against mistakes.
 package struct ParetoCurve: Hashable, Sendable, Encodable {

@@ -1,6 +1,6 @@
 import PhiAccrual
-import Recordings
-import Traces
+import PhiRecordings
+import PhiTraces
 
 /// A recording in memory: the fresh heartbeats of its nodes, in order of arrival.
 package struct RecordedArrivals: Sendable {

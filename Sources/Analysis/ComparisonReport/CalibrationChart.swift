@@ -1,9 +1,9 @@
-import ArrivalReport
-import Charts
-import Comparison
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiEvaluation
+import PhiHeartbeatProtocol
 
 /// The promised share of gaps for each φ against the observed share.
 enum CalibrationChart {

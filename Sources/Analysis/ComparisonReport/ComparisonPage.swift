@@ -1,8 +1,8 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// A comparison as one self-contained HTML document: tables and charts, without external resources or scripts.
 package struct ComparisonPage: Sendable {

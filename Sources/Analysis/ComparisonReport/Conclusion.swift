@@ -1,5 +1,5 @@
-import Comparison
 import PhiAccrual
+import PhiComparison
 
 extension ComparisonResults {
     /// Differences below this share count as none.

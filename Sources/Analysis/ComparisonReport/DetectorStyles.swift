@@ -1,5 +1,5 @@
-import Charts
 import PhiAccrual
+import PhiCharts
 
 /// Gives each detector the style of its place in `DetectorRegistry`, in every chart.
 enum DetectorStyles {

@@ -1,7 +1,7 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// φ before, during, and after a mistake; below it the heartbeats and the deadlines of each detector.
 enum EpisodeChart {

@@ -1,8 +1,8 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// The observed distribution of gaps, and the distribution that each detector expects.
 enum GapChart {

@@ -1,8 +1,8 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// One setting for all traces of a part: the table, a chart of the baselines' curves, and the figures of each trace.
 struct OneSettingSection {

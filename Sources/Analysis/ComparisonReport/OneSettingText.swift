@@ -1,6 +1,6 @@
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// The cells and sentences of a `OneSettingTable`, so that the terminal and the page say the same.
 package struct OneSettingText {

@@ -1,8 +1,8 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// The trade-off of each detector on one trace: mistake rate against mean timeout.
 enum ParetoChart {

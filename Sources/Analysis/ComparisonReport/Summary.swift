@@ -1,8 +1,8 @@
-import ArrivalReport
-import Charts
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiArrivalReport
+import PhiCharts
+import PhiComparison
+import PhiHeartbeatProtocol
 
 /// The summary of one part of a comparison.
 struct Summary {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// Passes arrivals to a `QualityRecorder` on a second thread, in order. Recording them is a tenth of the work of a replay.

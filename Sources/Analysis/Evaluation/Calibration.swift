@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// Whether φ keeps its promise: the observed number of arrivals above one φ against the expected one. This is the one
 /// definition of calibration that every report uses.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Tuning
+import PhiTuning
 
 /// The false suspicions of a replay, as `SuspicionEndings` finds them: how long they lasted, and whose they were.
 package struct MistakeTally: Sendable {

@@ -1,6 +1,6 @@
-import BinaryCoding
 import PhiAccrual
-import Recordings
+import PhiBinaryCoding
+import PhiRecordings
 
 /// Replays the recorded inputs of a detector, and measures its quality of service.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// What a replay is to try, and to judge.
 package struct ReplayQuestion: Sendable {

@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// How often something happens to a node, with what is known of its uncertainty.
 package struct EventRate: Hashable, Sendable {

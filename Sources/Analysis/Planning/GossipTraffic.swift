@@ -1,6 +1,6 @@
-import Gossip
 import PhiAccrual
-import Simulation
+import PhiGossip
+import PhiSimulation
 
 /// What the agents of `phi gossip` send, with its default settings.
 enum GossipTraffic {

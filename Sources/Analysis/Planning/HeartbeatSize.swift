@@ -1,6 +1,6 @@
-import CMath
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCMath
+import PhiHeartbeatProtocol
 
 /// The bytes of heartbeats on their way, as IP packets.
 package struct HeartbeatSize: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What intervals and policies give, and what they cost, before anything is deployed.
 package struct Plan: Sendable {

@@ -1,6 +1,6 @@
-import Charts
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCharts
+import PhiHeartbeatProtocol
 
 /// A plan as a self-contained HTML document: missed budgets, a chart of detection time against interval for each network, and the rows.
 package struct PlanPage: Sendable {

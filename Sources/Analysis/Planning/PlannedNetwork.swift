@@ -1,5 +1,5 @@
 import PhiAccrual
-import Traces
+import PhiTraces
 
 /// The network between the nodes and a detector, as the delays of heartbeats on it.
 package struct PlannedNetwork: Sendable {

@@ -1,6 +1,6 @@
-import Evaluation
 import PhiAccrual
-import Simulation
+import PhiEvaluation
+import PhiSimulation
 
 /// A detector whose levels are planned.
 package struct PlannedDetector: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Traces
+import PhiTraces
 
 /// A path from which arrivals are read: a trace, a recording's folder, or one file of a recording.
 package struct ArrivalFile: Sendable {

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// What the checkpoint at the start of a file says, whichever detector wrote it. Instants are those of the file.
 package struct CheckpointSummary: Sendable {

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// Inputs of a detector in memory, at about five bytes for a heartbeat that continues its node's last one. A record takes 33.
 ///

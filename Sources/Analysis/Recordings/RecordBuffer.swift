@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// Records that are not yet written to a file.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// Reads the records of one file in order, up to the first invalid one.
 final class RecordFile {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Traces
+import PhiTraces
 
 /// The arrivals in a recording, for other detectors than the recorded one. `GapFinder` decides what they are.
 ///

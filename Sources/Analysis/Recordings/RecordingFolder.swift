@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The files of one service's recording, oldest first.
 struct RecordingFolder {

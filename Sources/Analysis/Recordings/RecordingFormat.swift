@@ -1,6 +1,6 @@
-import BinaryCoding
-import CZlib
 import PhiAccrual
+import PhiBinaryCoding
+import PhiCZlib
 
 // The byte format of a recording; `docs/internals/recording-format.md` describes it completely.
 

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// One item of a recording, in recorded order.
 package enum RecordingItem: Hashable, Sendable {

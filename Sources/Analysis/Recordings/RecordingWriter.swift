@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Writes a recording into a folder, file after file. It deletes the oldest files when the total exceeds its limit.
 ///

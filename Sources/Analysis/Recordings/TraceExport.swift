@@ -1,5 +1,5 @@
 import PhiAccrual
-import PlainText
+import PhiPlainText
 
 /// Exports a recording as a trace: CSV rows `node,seq,sent_ns,arrival_ns`, one per heartbeat, in order of arrival.
 ///

@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// One connection from nodes to the detector: an ordered stream of bytes over a path that loses packets.
 ///

@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 
 // What the faults of a scenario do to nodes.
 

@@ -1,6 +1,6 @@
-import Evaluation
 import HeapModule
 import PhiAccrual
+import PhiEvaluation
 
 /// Nodes and their network in virtual time: what reaches the detector's host, and when. It knows nothing of a detector.
 struct SimulatedWorld {

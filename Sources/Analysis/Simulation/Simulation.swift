@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 
 /// Runs a scenario: seeded nodes, networks, and clocks drive the real `Detector` and `SelfObservation` in virtual time.
 ///

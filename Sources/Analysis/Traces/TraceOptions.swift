@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// What the user says about a trace. Each value overrides a guess.
 ///

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// Gives the items of a source, and meanwhile reads the next ones on a second thread.

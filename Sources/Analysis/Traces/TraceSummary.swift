@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// How a trace was read, so that its user can see whether that is what the file means.
 package struct TraceSummary: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Dispatch
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// A child process that shares our standard streams, unless it is given others.

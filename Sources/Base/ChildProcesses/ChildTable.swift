@@ -1,5 +1,5 @@
 import Dispatch
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// The children that this process has started itself, and the reaping of all others.

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// A pipe for the output of commands, which is always read.

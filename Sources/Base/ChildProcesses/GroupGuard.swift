@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// A second process that ends a process group when this process is gone, even after SIGKILL.
 ///

@@ -1,5 +1,5 @@
-import Platform
-import PlatformFoundation
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// Starts a program, which is looked up in PATH, as the leader of a new process group. It is in the `ChildTable` until the caller removes it.
 /// - Parameters:

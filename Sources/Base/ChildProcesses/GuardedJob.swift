@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// A shell command that runs only while this process keeps extending its deadline.
 ///

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// What a program must do itself as process 1, as in a container without an init.
 ///

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Shares the controlling terminal with a process group, so that a shell sees this process and the group as one job.
 ///

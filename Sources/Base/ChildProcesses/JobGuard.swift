@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// The parent process of a `GuardedJob`. It reads deadlines from standard input, and stops the job when the last one has passed or
 /// the input ends. It writes nothing, so a stalled log cannot delay it.

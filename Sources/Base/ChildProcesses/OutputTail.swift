@@ -1,5 +1,5 @@
 import Dispatch
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// Passes the output of a program on to our own standard output and standard error, and keeps its end.

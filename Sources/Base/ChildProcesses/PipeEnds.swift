@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// A new pipe that programs do not inherit. The caller closes its ends.
 struct PipeEnds {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// A program and the processes that it started, unless they have left its group as daemons do.
 struct ProcessGroup: Sendable {

@@ -1,5 +1,5 @@
-import Platform
-import PlatformFoundation
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// The descendants of this process, also those that have left their process group, as `timeout`, `setsid`, and daemons do.
 ///

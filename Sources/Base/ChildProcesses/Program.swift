@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// A program to supervise, with its arguments.
 package struct Program: Sendable {

@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 import Synchronization
 
 /// The write end of the queue, for the signal handler.

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Runs one program in place of this process: passes signals on, shares the terminal, and waits for its whole process group.
 ///

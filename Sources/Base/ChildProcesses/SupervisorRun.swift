@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The thread of a `Supervisor`, from the start of the program until its process group is gone.
 struct SupervisorRun {

@@ -1,6 +1,6 @@
-import Basics
 import Dispatch
-import Platform
+import PhiBasics
+import PhiPlatform
 import Synchronization
 
 /// A program that runs once per input, with a time limit.

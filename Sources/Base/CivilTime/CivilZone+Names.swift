@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 // The zones that the machine knows.
 

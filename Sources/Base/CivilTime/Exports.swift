@@ -1,2 +1,2 @@
 // Days and zones are plain values, which the detector needs too.
-@_exported import Basics
+@_exported import PhiBasics

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Why a text names no instant.
 package enum InvalidTime: Error, Hashable {

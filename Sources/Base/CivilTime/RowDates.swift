@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Gives the dates of successive rows their days, and settles what one row does not say: the order of day and month, and the year.
 ///

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The notation of times, as the user describes it: a pattern of `strftime` (`%d/%m/%Y %H:%M:%S`), one of Java and spreadsheets
 /// (`dd/MM/yyyy HH:mm:ss`), or only the order of a date (`day-first`).

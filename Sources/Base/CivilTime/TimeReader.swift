@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// What the user said about the times in a file.
 package struct TimeNotation: Sendable {

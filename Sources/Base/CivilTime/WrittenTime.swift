@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// What the text of a time says, which need not be enough for an instant.
 package struct WrittenTime: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The zones in the time zone database of this machine.
 package enum ZoneDatabase {

@@ -1,5 +1,5 @@
-import CCurl
-import Platform
+import PhiCCurl
+import PhiPlatform
 
 /// The file with the authorities that a TLS connection trusts.
 ///

@@ -1,6 +1,6 @@
-import Basics
-import CCurl
-import EventLoop
+import PhiBasics
+import PhiCCurl
+import PhiEventLoop
 
 /// HTTP requests and mails of one thread, as transfers of libcurl that keep their connections. They proceed only within `proceed`.
 ///

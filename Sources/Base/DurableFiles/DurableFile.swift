@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// A small file that is always written whole. A crash leaves the old contents or the new ones, and a full disk rarely keeps it
 /// from being written.

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Keeps other processes from using the same files, as long as this value lives. The lock file has the ID of the process.
 package final class FileLock: Sendable {

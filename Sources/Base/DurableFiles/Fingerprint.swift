@@ -1,4 +1,4 @@
-import CSodium
+import PhiCSodium
 
 /// The first 24 hexadecimal digits of the SHA-256 of these bytes.
 package func fingerprint(bytes: [UInt8]) -> String {

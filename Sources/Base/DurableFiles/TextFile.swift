@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The layout `text` of a `DurableFile`.
 ///

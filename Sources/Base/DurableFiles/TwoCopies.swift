@@ -1,6 +1,6 @@
-import Basics
-import BinaryCoding
-import Platform
+import PhiBasics
+import PhiBinaryCoding
+import PhiPlatform
 import Synchronization
 
 /// The layout `twoCopies` of a `DurableFile`.

@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// The observer's clock: it never goes back and is unrelated to the date.
 package enum MonotonicClock {

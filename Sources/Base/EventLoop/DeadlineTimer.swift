@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// A file descriptor that becomes readable at an instant of `MonotonicClock`.
 ///

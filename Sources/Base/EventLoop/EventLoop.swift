@@ -1,5 +1,5 @@
-import Basics
-import ZeroMQ
+import PhiBasics
+import PhiZeroMQ
 
 /// What one thread waits for: its sockets and mailboxes, its next instant, and the signal that ends it.
 ///

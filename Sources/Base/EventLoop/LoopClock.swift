@@ -1,5 +1,5 @@
-import Basics
-import ZeroMQ
+import PhiBasics
+import PhiZeroMQ
 
 /// The monotonic clock that a thread reads and waits for: that of the system, or one that a test moves.
 package struct LoopClock: Sendable {

@@ -1,5 +1,5 @@
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// Passes values from one thread to another, and wakes the other's event loop.
 ///

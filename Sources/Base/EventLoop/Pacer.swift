@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// Spaces out an action that peers can ask for: the first request is served at once, and a flood about once a second.
 ///

@@ -1,6 +1,6 @@
-import Basics
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiPlatform
+import PhiZeroMQ
 
 /// Waits until something can be read from any of several sockets and file descriptors.
 ///

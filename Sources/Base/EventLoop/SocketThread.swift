@@ -1,6 +1,6 @@
-import Platform
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// A thread that owns sockets and may block on them, which a task of Swift's shared pool must not do.
 ///

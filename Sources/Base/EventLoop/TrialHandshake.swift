@@ -1,6 +1,6 @@
-import Basics
-import CSodium
-import ZeroMQ
+import PhiBasics
+import PhiCSodium
+import PhiZeroMQ
 
 /// The outcome of a connection that is made to find out why a socket has none. libzmq does not say it.
 package enum TrialHandshake: Hashable, Sendable {

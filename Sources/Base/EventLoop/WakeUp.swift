@@ -1,5 +1,5 @@
-import Platform
-import ZeroMQ
+import PhiPlatform
+import PhiZeroMQ
 
 /// Wakes a `Poller` from any thread.
 ///

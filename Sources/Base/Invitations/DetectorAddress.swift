@@ -1,6 +1,6 @@
-import Basics
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiPlatform
+import PhiZeroMQ
 
 /// The three sockets of a detector. Their ports usually follow each other, from 7710 on.
 public enum DetectorSocket: UInt16, Sendable, CaseIterable {

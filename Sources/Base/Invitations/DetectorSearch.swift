@@ -1,6 +1,6 @@
-import Basics
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiPlatform
+import PhiZeroMQ
 
 /// Finds a socket of the detector in the order that all clients share: options, variables, the invitation, and this machine.
 package struct DetectorSearch: Sendable {

@@ -1,7 +1,7 @@
-import Basics
-import CSodium
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiCSodium
+import PhiPlatform
+import PhiZeroMQ
 
 /// All that a machine needs to reach a detector: its address, its public key, and a secret key that a role file lists.
 ///

@@ -1,6 +1,6 @@
-import Basics
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiPlatform
+import PhiZeroMQ
 
 /// The file in which `phi join` keeps its tokens.
 package struct InvitationFile: Sendable {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Connects a socket to its endpoints, and keeps it connected where libzmq alone would not.
 ///

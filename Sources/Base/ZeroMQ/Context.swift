@@ -1,4 +1,4 @@
-import CZeroMQ
+import PhiCZeroMQ
 import Synchronization
 
 /// A libzmq context: the I/O threads shared by its sockets, and the namespace of `inproc://` endpoints.

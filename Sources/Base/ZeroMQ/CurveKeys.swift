@@ -1,5 +1,5 @@
-import CZeroMQ
-import Platform
+import PhiCZeroMQ
+import PhiPlatform
 
 /// The public half of a key for CURVE, ZeroMQ's encryption and authentication (ZeroMQ RFC 26).
 public struct CurvePublicKey: Hashable, Sendable, CustomStringConvertible {

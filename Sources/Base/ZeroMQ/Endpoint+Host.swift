@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The host of a TCP endpoint: an address, or a name that stands for some.
 extension Endpoint {

@@ -1,5 +1,5 @@
-import CZeroMQ
-import Platform
+import PhiCZeroMQ
+import PhiPlatform
 
 /// Sending and receiving. A message is one or more frames, which arrive together or not at all.
 extension Socket {

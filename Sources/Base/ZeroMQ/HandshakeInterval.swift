@@ -1,4 +1,4 @@
-import CZeroMQ
+import PhiCZeroMQ
 
 /// Time in which a new connection must complete the ZeroMQ handshake, by the version of the library that is loaded.
 ///

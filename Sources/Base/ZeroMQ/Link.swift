@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The connection to one endpoint: which address to try next, and when. It owns no socket and no clock.
 struct Link {

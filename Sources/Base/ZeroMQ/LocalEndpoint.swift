@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// An endpoint that is a file: `ipc:///run/phi.sock`.
 ///

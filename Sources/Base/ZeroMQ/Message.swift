@@ -1,4 +1,4 @@
-import CZeroMQ
+import PhiCZeroMQ
 
 /// A received frame, valid until the next frame is received into it.
 ///

@@ -1,4 +1,4 @@
-import CZeroMQ
+import PhiCZeroMQ
 
 /// Reports the connections of one socket as they open and close.
 ///

@@ -1,5 +1,5 @@
-import CZeroMQ
-import Platform
+import PhiCZeroMQ
+import PhiPlatform
 
 extension Socket {
     /// A socket option. Most take effect for later binds and connects.

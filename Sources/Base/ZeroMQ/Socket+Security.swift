@@ -1,5 +1,5 @@
-import CRandomFill
-import Platform
+import PhiCRandomFill
+import PhiPlatform
 
 extension Socket {
     /// By how many bytes CURVE lengthens each frame.

@@ -1,5 +1,5 @@
-import CZeroMQ
-import Platform
+import PhiCZeroMQ
+import PhiPlatform
 
 /// A ZeroMQ socket, closed when its single owner releases it.
 ///

@@ -1,4 +1,4 @@
-import CZeroMQ
+import PhiCZeroMQ
 
 /// The libzmq socket inside a `Socket`, shared with the poller of its thread and the monitor that watch it.
 ///

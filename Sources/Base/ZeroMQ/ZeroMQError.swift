@@ -1,5 +1,5 @@
-import CZeroMQ
-import Platform
+import PhiCZeroMQ
+import PhiPlatform
 
 /// What failed, and why.
 public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {

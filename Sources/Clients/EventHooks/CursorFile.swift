@@ -1,6 +1,6 @@
-import DurableFiles
-import HeartbeatProtocol
 import PhiClient
+import PhiDurableFiles
+import PhiHeartbeatProtocol
 
 /// The file of `phi watch --cursor`: a watcher that starts again goes on where the last one ended.
 package final class CursorFile: Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Suspects the detector itself when it cannot judge for some time, and trusts it when it can again.

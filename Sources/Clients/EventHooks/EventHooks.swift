@@ -1,8 +1,8 @@
-import ChildProcesses
 import Dispatch
-import HeartbeatProtocol
+import PhiChildProcesses
 import PhiClient
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 import Synchronization
 
 /// Runs a command for each event: sequentially for the same node, in parallel for different nodes.

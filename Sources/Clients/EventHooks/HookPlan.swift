@@ -1,4 +1,4 @@
-import ChildProcesses
+import PhiChildProcesses
 
 /// What to run for events.
 package struct HookPlan: Sendable {

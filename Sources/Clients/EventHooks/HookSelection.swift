@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Decides for which events of a feed a command runs. Pure.
 package struct HookSelection: Sendable {

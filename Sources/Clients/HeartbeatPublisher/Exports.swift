@@ -1,11 +1,11 @@
 // What the public functions of this module take, return, and throw.
-@_exported import Invitations
+@_exported import PhiInvitations
 
-@_exported import struct Basics.InvalidName
-@_exported import struct Basics.NodeIdentity
-@_exported import struct HeartbeatFormat.LabelsTooLong
-@_exported import struct ZeroMQ.CurvePublicKey
-@_exported import struct ZeroMQ.CurveSecretKey
-@_exported import struct ZeroMQ.Endpoint
-@_exported import struct ZeroMQ.InvalidKey
-@_exported import struct ZeroMQ.ZeroMQError
+@_exported import struct PhiBasics.InvalidName
+@_exported import struct PhiBasics.NodeIdentity
+@_exported import struct PhiHeartbeatFormat.LabelsTooLong
+@_exported import struct PhiZeroMQ.CurvePublicKey
+@_exported import struct PhiZeroMQ.CurveSecretKey
+@_exported import struct PhiZeroMQ.Endpoint
+@_exported import struct PhiZeroMQ.InvalidKey
+@_exported import struct PhiZeroMQ.ZeroMQError

@@ -1,9 +1,9 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import Platform
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// What the publisher's thread and its owner tell each other.
 final class PublisherState: Sendable {

@@ -1,8 +1,8 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiPlatform
+import PhiZeroMQ
 
 /// Publishes one node's heartbeats from its own thread, and never blocks the application.
 ///

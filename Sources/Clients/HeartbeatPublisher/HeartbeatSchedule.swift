@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// When a node's heartbeats are due, and which numbers they have.
 ///

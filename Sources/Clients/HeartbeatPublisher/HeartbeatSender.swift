@@ -1,7 +1,7 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import ZeroMQ
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiZeroMQ
 
 /// A socket that publishes heartbeats and tracks its subscriptions.
 ///

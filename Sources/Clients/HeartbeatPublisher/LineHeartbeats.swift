@@ -1,8 +1,8 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiPlatform
+import PhiZeroMQ
 
 /// Turns lines of text into heartbeats of the nodes that they name: any program that prints can report that nodes are up.
 package final class LineHeartbeats: Sendable {

@@ -1,4 +1,4 @@
-import PlainText
+import PhiPlainText
 
 /// Splits a stream of bytes into lines of UTF-8, in bounded memory.
 struct LineSplitter {

@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 
 /// A time zone as this machine understands it, and so as its cron reads a schedule.
 ///

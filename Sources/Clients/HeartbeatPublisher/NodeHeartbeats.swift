@@ -1,7 +1,7 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import ZeroMQ
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiZeroMQ
 
 /// Sends heartbeats of many nodes through one socket, for a program that hears the nodes in another way.
 package struct NodeHeartbeats: ~Copyable {

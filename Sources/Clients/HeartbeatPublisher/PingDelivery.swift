@@ -1,7 +1,7 @@
-import Basics
-import EventLoop
-import HeartbeatFormat
-import ZeroMQ
+import PhiBasics
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiZeroMQ
 
 extension Ping {
     /// Connects, sends the ping to each detector that subscribes in time, and returns when it has left. It blocks the thread.

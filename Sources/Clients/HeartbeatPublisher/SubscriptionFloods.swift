@@ -1,5 +1,5 @@
-import Platform
-import ZeroMQ
+import PhiPlatform
+import PhiZeroMQ
 
 /// Ends connections that send more subscriptions than a detector or a relay has: libzmq keeps them without limit, in the memory of the
 /// application.

@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import HeartbeatPublisher
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// Publishes heartbeats of many nodes according to a plan: a load, and the ground truth to evaluate detectors against.
 ///

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 /// One incident at one receiver: what the receiver should know, beside what it has acknowledged.
 struct Alert: Sendable {

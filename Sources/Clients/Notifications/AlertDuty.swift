@@ -1,6 +1,6 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// Which alerts a detector of a cluster sends.
 package enum SendingRole: Hashable, Sendable {

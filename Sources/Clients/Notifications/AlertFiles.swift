@@ -1,5 +1,5 @@
-import BinaryCoding
-import DurableFiles
+import PhiBinaryCoding
+import PhiDurableFiles
 
 /// The files in which open incidents, and what receivers have acknowledged, outlast a restart.
 package struct AlertFiles: Sendable {

@@ -1,6 +1,6 @@
-import DurableFiles
-import HeartbeatProtocol
-import Platform
+import PhiDurableFiles
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// The name of an installation in the keys of its alerts. Senders share an alert only if they have the same scope.
 ///

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 /// An open incident as one receiver sees it: with only the nodes that the receiver selects.
 struct AlertView: Sendable {

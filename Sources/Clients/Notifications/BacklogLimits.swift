@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Which ended alerts a ledger drops, so that a receiver that fails costs bounded memory and time. An open alert is never dropped.
 enum BacklogLimits {

@@ -1,8 +1,8 @@
-import DurableFiles
-import EventLoop
-import Incidents
 import PhiAccrual
-import ZeroMQ
+import PhiDurableFiles
+import PhiEventLoop
+import PhiIncidents
+import PhiZeroMQ
 
 /// What an `IncidentLoop` needs of the program that it runs in: a detector, or a subscriber. All calls come from the loop's thread.
 package protocol IncidentHost: Sendable {

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 /// The alerts of one receiver. The difference between what they should be and what the receiver has acknowledged is what it must
 /// be sent.

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import Incidents
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// What a receiver is told about one alert.
 struct Message: Hashable, Sendable {

@@ -1,7 +1,7 @@
 import Dispatch
-import DurableFiles
-import EventLoop
-import Incidents
+import PhiDurableFiles
+import PhiEventLoop
+import PhiIncidents
 import Synchronization
 
 /// Keeps receivers up to date with incidents.

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// The installation that sends a message.
 package struct Origin: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 /// Decides when one receiver gets what its ledger says it lacks.
 ///

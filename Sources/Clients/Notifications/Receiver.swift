@@ -1,5 +1,5 @@
-import DurableFiles
-import HeartbeatProtocol
+import PhiDurableFiles
+import PhiHeartbeatProtocol
 
 /// Where notifications go: one item of the configuration's `notify`.
 package struct Receiver: Hashable, Sendable, CustomStringConvertible {

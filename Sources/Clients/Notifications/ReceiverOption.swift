@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// One key of a receiver in the configuration. The configuration reads the YAML and the files, and the option checks the value.
 ///

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 /// Compares the incidents with what each receiver has acknowledged, and says what to send next.
 ///

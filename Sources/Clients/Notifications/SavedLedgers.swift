@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// The part of an `Alert` that outlasts a restart.
 struct AlertRecord: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import Incidents
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// Which nodes a receiver follows. Each node is matched by its own present labels.
 struct Selection: Hashable, Sendable {

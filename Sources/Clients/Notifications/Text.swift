@@ -1,6 +1,6 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// A delivery in words for people, without markup.
 struct Text: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// Sends a service one request at a time, and waits for the answer.
 ///

@@ -1,6 +1,6 @@
-import EventLoop
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiZeroMQ
 
 /// Asks a detector about its nodes, and changes how it watches them.
 ///

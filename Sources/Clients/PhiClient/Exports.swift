@@ -1,11 +1,11 @@
-@_exported import HeartbeatProtocol
-// What the public functions of this module take and return.
-@_exported import Invitations
 @_exported import PhiAccrual
+@_exported import PhiHeartbeatProtocol
+// What the public functions of this module take and return.
+@_exported import PhiInvitations
 
-@_exported import struct ZeroMQ.CurvePublicKey
-@_exported import struct ZeroMQ.CurveSecretKey
-@_exported import struct ZeroMQ.Endpoint
-@_exported import struct ZeroMQ.HandshakeFailure
-@_exported import struct ZeroMQ.InvalidKey
-@_exported import struct ZeroMQ.ZeroMQError
+@_exported import struct PhiZeroMQ.CurvePublicKey
+@_exported import struct PhiZeroMQ.CurveSecretKey
+@_exported import struct PhiZeroMQ.Endpoint
+@_exported import struct PhiZeroMQ.HandshakeFailure
+@_exported import struct PhiZeroMQ.InvalidKey
+@_exported import struct PhiZeroMQ.ZeroMQError

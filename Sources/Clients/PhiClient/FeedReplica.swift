@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// Orders a subscriber's view of the feed: no event is delivered twice, and none is missing without a report of it.
 ///

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// The topics of one level, or of one group at this level. A subscriber of these receives no other events.
 package struct FeedTopics: Hashable, Sendable {

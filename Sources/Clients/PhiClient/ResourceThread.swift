@@ -1,6 +1,6 @@
-import EventLoop
+import PhiEventLoop
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// A thread that owns a resource whose calls wait, such as a socket, and runs jobs on it, one after the other. Tasks await their results
 /// without blocking a thread of Swift's pool.

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What the caller does after a step of an agent.
 package struct GossipEffects: Sendable {

@@ -1,6 +1,6 @@
-import BinaryCoding
-import HeartbeatProtocol
 import PhiAccrual
+import PhiBinaryCoding
+import PhiHeartbeatProtocol
 
 // The bytes of a message. Numbers are little-endian, lists begin with their count.
 //

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What one agent sends to another, without the name of the cluster.
 package struct GossipMessage: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// What an agent keeps over a restart: its members with their addresses, and the last counters of former ones.
 package struct SavedMembers: Hashable, Sendable {

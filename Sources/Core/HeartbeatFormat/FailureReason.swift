@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// Why a probe of a node failed, such as `status 503`, or why a node says goodbye. It is no heartbeat, and changes no verdict by itself.
 ///

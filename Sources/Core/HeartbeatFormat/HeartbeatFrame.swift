@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// Version 1 of the heartbeat format: one frame of 32 bytes in the compact form. Numbers are little-endian; the key is
 /// big-endian, in the byte order of its hash.

@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// What a user writes about a job's runs, in a URL, on a command line, or in the configuration. All of them have the same keys.
 package struct JobOptions: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import Basics
-import CSodium
-import PlatformFoundation
+import PhiBasics
+import PhiCSodium
+import PhiPlatformFoundation
 
 /// The fields that the long form of a heartbeat adds: the node's names, and labels such as its zone.
 package struct NodeAnnouncement: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// What a job says about one of its runs, by a URL or by `phi beat --once`.
 package struct Ping: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// A frame that has the layout of a long heartbeat, but is none. Its flags say what it is, so a detector that does not know the
 /// kind drops the frame, and cannot misread it.

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// The failed, missed, or hung run because of which a job is down.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Tuning
+import PhiTuning
 
 /// When incidents open.
 package struct IncidentSettings: Hashable, Sendable {

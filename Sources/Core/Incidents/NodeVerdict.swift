@@ -1,5 +1,5 @@
-@_exported import HeartbeatProtocol
 import PhiAccrual
+@_exported import PhiHeartbeatProtocol
 
 /// The present verdict on a node at one level, with what incidents need of its evidence.
 package struct NodeVerdict: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 4, and writes version 4.
 struct SavedIncidents {

@@ -1,2 +1,2 @@
 // Instants and the names of nodes are part of this module's interface.
-@_exported import Basics
+@_exported import PhiBasics

@@ -1,5 +1,5 @@
-import HeartbeatFormat
 import PhiAccrual
+import PhiHeartbeatFormat
 
 /// How a target is probed. Names, defaults, and meanings are those of `Probe` in the API of Kubernetes (core v1).
 package struct Probe: Hashable, Sendable {

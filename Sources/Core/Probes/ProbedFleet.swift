@@ -1,5 +1,5 @@
-import HeartbeatFormat
 import PhiAccrual
+import PhiHeartbeatFormat
 
 /// All decisions of a prober: which targets there are, when and where each is probed, and what a detector gets.
 ///

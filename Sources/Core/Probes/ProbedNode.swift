@@ -1,5 +1,5 @@
-import HeartbeatFormat
 import PhiAccrual
+import PhiHeartbeatFormat
 
 /// One target of a prober: when it is due, its present probe, and what was sent for it.
 struct ProbedNode: Sendable {

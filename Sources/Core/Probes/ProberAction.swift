@@ -1,5 +1,5 @@
-import HeartbeatFormat
 import PhiAccrual
+import PhiHeartbeatFormat
 
 /// What `ProbedFleet` asks of the sockets, the resolver, and the log. Nodes are given by number.
 package enum ProberAction: Sendable {

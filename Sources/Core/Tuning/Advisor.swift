@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Suggests longer timeouts for nodes that are suspected again and again, and come back by themselves. Pure.
 ///

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The suspicions of the first level in some period, and what longer timeouts would have made of them.
 ///

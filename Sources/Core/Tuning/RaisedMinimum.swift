@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The settings that give some nodes a minimum timeout at the first level, whatever their policies are.
 struct RaisedMinimum {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What tuning needs of a transition that begins or ends a suspicion. Durations are seconds.
 package enum SuspicionChange: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// One suspicion of a node. Instants are nanoseconds, and durations are seconds.
 struct PastSuspicion: Sendable {

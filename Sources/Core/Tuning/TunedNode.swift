@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What tuning needs to know of a node at present, at the first level. Durations are seconds.
 package struct TunedNode: Sendable {

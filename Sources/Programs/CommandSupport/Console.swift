@@ -1,5 +1,5 @@
-import Basics
-import Platform
+import PhiBasics
+import PhiPlatform
 import Synchronization
 
 /// Output for people and programs: results on standard output, everything else on standard error.

@@ -1,10 +1,10 @@
 import ArgumentParser
-import Basics
-import EventLoop
-import Invitations
-import Platform
+import PhiBasics
+import PhiEventLoop
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The options of every command that talks to a detector or a relay.
 package struct KeyOptions: ParsableArguments {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// A file of results, written in large blocks. The previous contents are kept until the first block is written or the
 /// file is finished. The path `-` means standard output.

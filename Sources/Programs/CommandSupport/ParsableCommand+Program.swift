@@ -1,7 +1,7 @@
 import ArgumentParser
-import Basics
-import ChildProcesses
-import Platform
+import PhiBasics
+import PhiChildProcesses
+import PhiPlatform
 
 extension ParsableCommand {
     /// Parses the arguments, by default those of the process, and runs the command.

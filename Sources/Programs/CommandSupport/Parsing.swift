@@ -1,7 +1,7 @@
 import ArgumentParser
-import Basics
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiPlatform
+import PhiZeroMQ
 
 /// Option values parse themselves and describe their own errors. The argument parser only passes these on.
 package enum Parsing {

@@ -1,5 +1,5 @@
 import Dispatch
-import Platform
+import PhiPlatform
 import Synchronization
 
 /// Writes to a descriptor, in order and on a thread of its own.

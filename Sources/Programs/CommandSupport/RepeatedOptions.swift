@@ -1,5 +1,5 @@
 import ArgumentParser
-import PlatformFoundation
+import PhiPlatformFoundation
 
 /// The parser's own description of a command, as far as it is needed here.
 private struct CommandDescription: Decodable {

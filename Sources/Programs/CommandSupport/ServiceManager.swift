@@ -1,5 +1,5 @@
-import Invitations
-import Platform
+import PhiInvitations
+import PhiPlatform
 
 /// systemd, if it started this process. Without it, nothing is sent.
 ///

@@ -1,11 +1,11 @@
 import ArgumentParser
-import Basics
-import ChildProcesses
-import CommandSupport
-import HeartbeatFormat
 import HeartbeatPublisher
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiChildProcesses
+import PhiCommandSupport
+import PhiHeartbeatFormat
+import PhiPlatform
+import PhiZeroMQ
 
 package struct BeatCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(

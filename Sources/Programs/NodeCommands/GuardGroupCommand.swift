@@ -1,7 +1,7 @@
 import ArgumentParser
-import Basics
-import ChildProcesses
-import CommandSupport
+import PhiBasics
+import PhiChildProcesses
+import PhiCommandSupport
 
 /// The process of a `GroupGuard`.
 package struct GuardGroupCommand: ParsableCommand {

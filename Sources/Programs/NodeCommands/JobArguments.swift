@@ -1,7 +1,7 @@
 import ArgumentParser
-import Basics
-import HeartbeatFormat
 import HeartbeatPublisher
+import PhiBasics
+import PhiHeartbeatFormat
 
 /// The options of `phi beat --once` that describe a job.
 struct JobArguments: ParsableArguments {

@@ -1,10 +1,10 @@
 import ArgumentParser
-import Basics
-import CommandSupport
-import EventLoop
-import Invitations
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiCommandSupport
+import PhiEventLoop
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 
 package struct JoinCommand: ParsableCommand {
     package static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Basics
-import Invitations
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 
 /// Chooses the group and the name of a node: from the options, the machine's invitations, and its host name.
 struct NodeNaming {

@@ -1,5 +1,5 @@
-import ChildProcesses
-import Platform
+import PhiChildProcesses
+import PhiPlatform
 
 /// The systemd units of the packages that read the machine's invitation, once at their start.
 enum PackagedUnits {

@@ -1,10 +1,10 @@
-import Basics
-import CommandSupport
-import EventLoop
-import HeartbeatFormat
 import HeartbeatPublisher
-import Platform
-import ZeroMQ
+import PhiBasics
+import PhiCommandSupport
+import PhiEventLoop
+import PhiHeartbeatFormat
+import PhiPlatform
+import PhiZeroMQ
 
 /// Brings the end of a job's run to the detectors.
 struct RunDelivery {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import ChildProcesses
-import CommandSupport
-import Platform
+import PhiChildProcesses
+import PhiCommandSupport
+import PhiPlatform
 
 /// Runs a shell command, and ends it with all its processes when the parent is gone, even after SIGKILL.
 package struct SuperviseCommand: AsyncParsableCommand {

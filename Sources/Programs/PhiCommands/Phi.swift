@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
-import NodeCommands
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiNodeCommands
 
 package struct Phi: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(

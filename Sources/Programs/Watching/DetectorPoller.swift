@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
 import PhiClient
-import Platform
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiPlatform
 import Synchronization
 
 /// Asks detectors, every few seconds, for what incidents need and their feeds lack.

@@ -1,7 +1,7 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// Formats an event as one line of text.
 package struct EventText: Sendable {

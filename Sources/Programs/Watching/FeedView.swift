@@ -1,9 +1,9 @@
-import CommandSupport
-import DetectorCluster
-import EventHooks
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
+import PhiDetectorCluster
+import PhiEventHooks
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Shows a feed to people and programs, and passes its events to hooks.

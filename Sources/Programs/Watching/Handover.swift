@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Keeps a watcher that turns to another detector from running its commands again. Pure.
 ///

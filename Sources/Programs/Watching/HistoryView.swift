@@ -1,6 +1,6 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiClient
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// Prints pages of a detector's history.
 package struct HistoryView {

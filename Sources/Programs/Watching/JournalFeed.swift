@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Platform
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiZeroMQ
 
 /// Reads the verdicts of a cluster from one of its detectors, without access to etcd. If that one fails, it turns to the next.
 ///

@@ -1,8 +1,8 @@
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// A line of `phi watch --members`.
 package struct MemberLine: Encodable {

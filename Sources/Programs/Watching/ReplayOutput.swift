@@ -1,11 +1,11 @@
-import ArrivalReport
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import PlainText
-import Recordings
-import Traces
+import PhiArrivalReport
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiPlainText
+import PhiRecordings
+import PhiTraces
 
 /// Runs a replay, shows its progress, and writes its files.
 package final class ReplayOutput {

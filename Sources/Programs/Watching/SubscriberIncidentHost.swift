@@ -1,11 +1,11 @@
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
+import PhiPlatform
 import Synchronization
 
 /// Connects the `IncidentLoop` of a subscriber with its feed and its detectors, which speak from their own threads.

@@ -1,6 +1,6 @@
-import DurableFiles
-import Notifications
 import PhiAccrual
+import PhiDurableFiles
+import PhiNotifications
 
 /// Finds the scope of a subscriber's alerts. All subscribers of one source find the same, however they reach it.
 package struct SubscriberScope: Sendable {

@@ -1,9 +1,9 @@
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
 import PhiClient
+import PhiCommandSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// Follows a feed on its own thread, and calls `onItem` there for every item.
 package final class SubscriberThread: Sendable {

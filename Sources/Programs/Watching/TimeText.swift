@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Formats instants for people: `14:02:11 CET`, and with the date unless it is today: `2026-12-19 14:02:11 CET`.
 package struct TimeText: Sendable {

@@ -1,8 +1,8 @@
-import DetectorCluster
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import PhiDetectorCluster
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Where a subscriber gets its verdicts. All kinds of feed deliver the same items.

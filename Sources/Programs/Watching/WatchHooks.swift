@@ -1,8 +1,8 @@
-import CommandSupport
-import EventHooks
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiEventHooks
+import PhiEventLoop
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// The parts of `phi watch --exec`: which events get a command, the commands, and the alarm for the detector itself.

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Basics
-import CReplacements
-import CommandSupport
-import NodeCommands
+import PhiBasics
+import PhiCReplacements
+import PhiCommandSupport
+import PhiNodeCommands
 
 /// `phi beat` as a small program for nodes: without SQLite, YAML, and HTTP.
 @main

@@ -1,5 +1,5 @@
-import CReplacements
-import CommandSupport
+import PhiCReplacements
+import PhiCommandSupport
 import PhiCommands
 
 await Phi.runAsProgram()

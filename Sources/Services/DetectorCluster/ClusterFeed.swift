@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// Reads the verdicts of a cluster from etcd, in order and each once, whichever detectors and members of etcd die.
 package struct ClusterFeed: ~Copyable {

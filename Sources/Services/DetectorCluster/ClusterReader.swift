@@ -1,6 +1,6 @@
-import EventLoop
 import PhiAccrual
 import PhiConfiguration
+import PhiEventLoop
 
 /// What readers of a cluster share: they find a member of etcd that works, and notice when it no longer does, or when all detectors are gone.
 final class ClusterReader {

@@ -1,6 +1,6 @@
-import EventLoop
 import PhiAccrual
 import PhiConfiguration
+import PhiEventLoop
 
 /// Asks etcd who leads a group: once a second, and at each change.
 package struct LeaderFeed: ~Copyable {

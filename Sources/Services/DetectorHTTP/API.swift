@@ -1,9 +1,9 @@
-import ArrivalReport
-import DetectorService
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiArrivalReport
+import PhiDetectorService
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// The operations below `/api/v1/` that have one answer. Most are requests of the control socket. `Page/openapi.yaml` describes them.
 struct API: Sendable {

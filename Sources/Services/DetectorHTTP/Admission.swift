@@ -1,8 +1,8 @@
 import HTTPTypes
-import HeartbeatProtocol
 import PhiConfiguration
-import ReceivingService
-import Roles
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
 import Synchronization
 
 /// Decides who may make a request: by its bearer token (RFC 6750), and by the site that made a browser send it. No token reaches a log.

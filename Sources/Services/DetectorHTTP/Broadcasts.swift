@@ -1,9 +1,9 @@
-import DetectorService
-import Evaluation
-import EventLoop
-import HeartbeatProtocol
 import NIOCore
 import PhiAccrual
+import PhiDetectorService
+import PhiEvaluation
+import PhiEventLoop
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Fetches and encodes once what all listeners of `/api/v1/events` receive, so that their number does not matter to the service. Each source has

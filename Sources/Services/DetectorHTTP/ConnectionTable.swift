@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import NIOCore
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// The open HTTP connections, and what was refused.

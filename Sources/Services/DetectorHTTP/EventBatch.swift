@@ -1,7 +1,7 @@
-import DetectorService
-import HeartbeatProtocol
 import NIOCore
-import Roles
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiRoles
 import Synchronization
 
 /// Events that follow each other. However many listeners receive them, they are encoded once, and parsed once for filters.

@@ -1,8 +1,8 @@
-import DetectorService
-import HeartbeatProtocol
 import NIOCore
 import PhiAccrual
-import Roles
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// What a listener of `/api/v1/events` asks for.
 struct StreamOptions: Sendable {

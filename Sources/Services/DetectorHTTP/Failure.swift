@@ -1,7 +1,7 @@
 import HTTPTypes
-import HeartbeatProtocol
 import HummingbirdCore
 import NIOCore
+import PhiHeartbeatProtocol
 
 /// Why a request is not answered. Its body is the error of the control socket.
 struct Failure: Error {

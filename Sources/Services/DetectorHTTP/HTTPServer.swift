@@ -1,12 +1,12 @@
-import DetectorService
 import HTTPTypes
 import HummingbirdCore
 import Logging
 import NIOCore
 import NIOPosix
 import PhiConfiguration
-import Platform
-import ReceivingService
+import PhiDetectorService
+import PhiPlatform
+import PhiReceivingService
 
 /// Serves the page, the API, the metrics, and the health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
 package final class HTTPServer: Sendable {

@@ -1,8 +1,8 @@
-import DetectorService
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiDetectorService
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// All metrics of a process at one instant.
 ///

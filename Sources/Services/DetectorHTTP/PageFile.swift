@@ -1,10 +1,10 @@
-import Charts
 import HTTPTypes
-import HeartbeatProtocol
 import HummingbirdCore
 import NIOCore
+import PhiCharts
+import PhiHeartbeatProtocol
 
-/// A file of the folder `Page`, which the plugin `EmbedPage` compiles into `pageSources`.
+/// A file of the folder `Page`, which the plugin `PhiEmbedPage` compiles into `pageSources`.
 struct PageFile: Sendable {
     private let type: String
     private let body: ByteBuffer

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// The parameters in a URL. Reading one consumes it, so that a misspelled filter is an error, and does not select everything.
 struct Parameters {

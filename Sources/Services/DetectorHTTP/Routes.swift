@@ -1,10 +1,10 @@
-import DetectorService
-import EventLoop
 import HTTPTypes
-import HeartbeatProtocol
 import HummingbirdCore
 import NIOCore
 import PhiAccrual
+import PhiDetectorService
+import PhiEventLoop
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// The service of this process, which starts after its HTTP server and ends before it.

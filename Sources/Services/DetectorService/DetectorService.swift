@@ -1,13 +1,13 @@
-import EventLoop
-import HeartbeatProtocol
 import Logging
-import Notifications
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiNotifications
+import PhiReceivingService
+import PhiStateStore
+import PhiZeroMQ
 import ServiceLifecycle
-import StateStore
-import ZeroMQ
 
 /// The service: heartbeats in, suspicion events out.
 ///

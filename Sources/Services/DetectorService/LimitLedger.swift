@@ -1,11 +1,11 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import Platform
-import ReceivingService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiReceivingService
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// What the limits of the service refused, noted by all its threads. The event publisher reports it.
 final class LimitLedger: Sendable {

@@ -1,6 +1,6 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// The clocks of a service, which tests can replace. Verdicts rest only on the monotonic clock, because the others may jump.
 ///

@@ -1,4 +1,4 @@
-import ZeroMQ
+import PhiZeroMQ
 
 /// Endpoints as bound and connected, with wildcards resolved.
 package struct ServiceEndpoints: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import EventLoop
 import Logging
 import PhiAccrual
-import ReceivingService
+import PhiEventLoop
+import PhiReceivingService
 
 /// What the threads of a service share.
 struct ServiceLinks: Sendable {

@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
-import Roles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
 
 /// The view of a running service from other threads. It never blocks a thread of the service, and works if one of them hangs.
 package struct ServiceMonitor: Sendable {

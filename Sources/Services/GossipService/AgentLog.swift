@@ -1,9 +1,9 @@
-import Gossip
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import ReceivingService
-import ZeroMQ
+import PhiGossip
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// What an agent logs and reports about its own condition.
 struct AgentLog {

@@ -1,7 +1,7 @@
-import Gossip
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiGossip
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// What an agent of a cluster without a coordinator needs to know.
 package struct GossipConfiguration: Hashable, Sendable {

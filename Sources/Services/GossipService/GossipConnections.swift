@@ -1,6 +1,6 @@
-import ReceivingService
-import Roles
-import ZeroMQ
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 
 /// Connections to the agents that were used last. Each has its own socket.
 struct GossipConnections: ~Copyable {

@@ -1,11 +1,11 @@
-import EventLoop
-import Gossip
-import HeartbeatProtocol
 import HeartbeatPublisher
 import PhiAccrual
-import ReceivingService
-import Roles
-import ZeroMQ
+import PhiEventLoop
+import PhiGossip
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 
 /// The thread of an agent: it owns all sockets, and does what `GossipAgent` decides.
 struct GossipRun: ~Copyable {

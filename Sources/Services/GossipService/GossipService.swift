@@ -1,12 +1,12 @@
-import EventLoop
-import Gossip
-import HeartbeatProtocol
 import HeartbeatPublisher
 import Logging
 import PhiAccrual
-import ReceivingService
+import PhiEventLoop
+import PhiGossip
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 import ServiceLifecycle
-import ZeroMQ
 
 /// One agent of a cluster without a coordinator: it exchanges heartbeat counters with other agents over ZeroMQ.
 ///

@@ -1,10 +1,10 @@
-import DurableFiles
-import EventLoop
-import Gossip
 import Logging
 import PhiAccrual
-import ReceivingService
-import ZeroMQ
+import PhiDurableFiles
+import PhiEventLoop
+import PhiGossip
+import PhiReceivingService
+import PhiZeroMQ
 
 /// Keeps the members of an agent in its state folder. A thread writes them, so that a slow disk delays no counter.
 final class MemberFile: Sendable {

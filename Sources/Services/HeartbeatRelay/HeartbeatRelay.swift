@@ -1,12 +1,12 @@
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
-import ReceivingService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiReceivingService
+import PhiZeroMQ
 import ServiceLifecycle
 import Synchronization
-import ZeroMQ
 
 /// Connects many nodes to each detector through one connection, so that many heartbeats share a TCP segment.
 ///

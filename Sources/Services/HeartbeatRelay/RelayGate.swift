@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// Checks that each key publishes only for its own nodes. A detector cannot: it sees the key of the relay.
 struct RelayGate {

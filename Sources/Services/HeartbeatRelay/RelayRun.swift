@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiReceivingService
+import PhiZeroMQ
 
 /// The thread of a relay: it owns all sockets.
 ///

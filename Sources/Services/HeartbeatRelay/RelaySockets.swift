@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// The connection to one detector. Each has its own socket, so that a slow detector does not delay the others, and its
 /// losses are counted. A class, since an array cannot contain noncopyable values.

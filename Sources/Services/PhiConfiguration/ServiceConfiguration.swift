@@ -1,9 +1,9 @@
-import Incidents
-import NetworkProfiles
-import Notifications
 import PhiAccrual
-import Roles
-import ZeroMQ
+import PhiIncidents
+import PhiNetworkProfiles
+import PhiNotifications
+import PhiRoles
+import PhiZeroMQ
 
 /// The configuration of a detector service. `docs/reference/configuration.md` documents it key by key.
 package struct ServiceConfiguration: Hashable, Sendable {

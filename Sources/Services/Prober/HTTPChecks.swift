@@ -1,8 +1,8 @@
-import CCurl
-import Curl
 import PhiAccrual
-import Platform
-import Probes
+import PhiCCurl
+import PhiCurl
+import PhiPlatform
+import PhiProbes
 
 /// HTTP, HTTPS, and gRPC probes on their way, as transfers of libcurl that share one event loop.
 final class HTTPChecks {

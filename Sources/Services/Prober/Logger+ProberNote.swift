@@ -1,6 +1,6 @@
 import Logging
 import PhiAccrual
-import Probes
+import PhiProbes
 
 extension Logger {
     func log(_ note: ProberNote) {

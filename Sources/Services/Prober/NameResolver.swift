@@ -1,7 +1,7 @@
-import CAres
 import PhiAccrual
-import Platform
-import Probes
+import PhiCAres
+import PhiPlatform
+import PhiProbes
 
 /// Asks DNS about names, and again whenever an answer is no longer valid.
 final class NameResolver {

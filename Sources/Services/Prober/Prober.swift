@@ -1,12 +1,12 @@
-import EventLoop
 import HeartbeatPublisher
 import Logging
 import PhiAccrual
-import Platform
-import Probes
-import ReceivingService
+import PhiEventLoop
+import PhiPlatform
+import PhiProbes
+import PhiReceivingService
+import PhiZeroMQ
 import ServiceLifecycle
-import ZeroMQ
 
 /// Probes targets that send no heartbeats, and sends heartbeats for them.
 ///

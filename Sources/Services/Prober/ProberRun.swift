@@ -1,13 +1,13 @@
-import ChildProcesses
-import EventLoop
-import HeartbeatProtocol
 import HeartbeatPublisher
 import Logging
 import PhiAccrual
-import Platform
-import Probes
-import ReceivingService
-import ZeroMQ
+import PhiChildProcesses
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiProbes
+import PhiReceivingService
+import PhiZeroMQ
 
 /// The prober's thread: it carries out what `ProbedFleet` decides, and gives it the answers and the time.
 struct ProberRun: ~Copyable {

@@ -1,6 +1,6 @@
 import PhiAccrual
-import Platform
-import Probes
+import PhiPlatform
+import PhiProbes
 
 /// TCP probes on their way: at most one for each target.
 struct TCPChecks {

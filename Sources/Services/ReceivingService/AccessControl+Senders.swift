@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// What an alert about access is about.
 package enum AccessAlert: Hashable, Sendable {

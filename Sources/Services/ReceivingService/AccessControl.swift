@@ -1,11 +1,11 @@
-import EventLoop
-import HeartbeatProtocol
-import Invitations
 import Logging
 import PhiAccrual
-import Roles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiInvitations
+import PhiRoles
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The keys of a service and the rules in force, for all its threads. It follows the role files on a thread of its own.
 package final class AccessControl: Sendable {

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Logs and publishes who did what, and counts refusals. What peers can repeat gets one entry per minute.

@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
-import Platform
-import Roles
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiRoles
+import PhiZeroMQ
 
 /// The ZAP handler of a context (ZeroMQ RFC 27): the thread that tells libzmq which keys may connect to which port.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Decides which connections end, so that no peer exhausts the memory or the file descriptors of a service.
 ///

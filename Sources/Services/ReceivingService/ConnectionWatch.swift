@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The thread that watches the connections of a service, and ends those that `ConnectionGuard` decides to end.
 ///

@@ -1,4 +1,4 @@
-import ZeroMQ
+import PhiZeroMQ
 
 /// Skips the rest of a message of several frames, which may be long. It takes one frame at a time, so that each counts against the
 /// limits of a turn.

@@ -1,6 +1,6 @@
 import Logging
 import PhiAccrual
-import Roles
+import PhiRoles
 import Synchronization
 
 /// The `SenderBook` of a service, for all its threads, with its file and its last survey.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import ZeroMQ
+import PhiZeroMQ
 
 /// A bound socket that can be closed, with all that its peers sent, and bound anew.
 package struct ListeningSocket: ~Copyable {

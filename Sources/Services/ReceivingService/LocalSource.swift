@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// A thread of this process that hears nodes for a detector, such as a prober, and sends heartbeats for them.
 package struct LocalSource: Sendable {

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// The socket to which nodes connect, and the events of its connections. A reset replaces both.
 package struct NodeListener: ~Copyable {

@@ -1,7 +1,7 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The addresses at which a service listens. DHCP or a VPN may give them to the machine only after the service has started.
 package final class OwnAddresses: Sendable {

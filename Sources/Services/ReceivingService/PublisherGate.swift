@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import Roles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiRoles
 
 /// Decides whether a peer may publish for a node.
 ///

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Counts problems by reason, and logs each reason at most once a minute: a flood of bad input must not become a flood
 /// of log lines.

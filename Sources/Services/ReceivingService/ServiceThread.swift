@@ -1,5 +1,5 @@
-import EventLoop
-import ZeroMQ
+import PhiEventLoop
+import PhiZeroMQ
 
 /// The thread of a service: it runs until the service shuts down, or until an error ends it.
 package final class ServiceThread: Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 extension Socket {
     /// Opens a socket for heartbeats, with no subscription yet.

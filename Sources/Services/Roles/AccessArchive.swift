@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Invitations
-import Platform
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 
 /// What a backup knows about who may come. It has no secret unless `include` has added the detector's key.
 ///

@@ -1,5 +1,5 @@
-import CSodium
-import ZeroMQ
+import PhiCSodium
+import PhiZeroMQ
 
 /// The secret of a client of HTTP. Role files have only its SHA-256.
 package struct BearerToken: Sendable {
@@ -22,7 +22,7 @@ package struct BearerToken: Sendable {
         return (0..<32).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
     }
 
-    package var fingerprint: String { Roles.fingerprint(of: hash) }
+    package var fingerprint: String { PhiRoles.fingerprint(of: hash) }
     var hash: [UInt8] { sha256(Array(text.utf8)) }
 
     /// What belongs to its hash. It compares all hashes, each in constant time.
@@ -34,7 +34,7 @@ package struct BearerToken: Sendable {
 
 extension CurvePublicKey {
     /// How logs and events name the key: the first 16 hexadecimal digits of its SHA-256.
-    package var fingerprint: String { Roles.fingerprint(of: bytes) }
+    package var fingerprint: String { PhiRoles.fingerprint(of: bytes) }
 }
 
 package func fingerprint(of credential: [UInt8]) -> String { hexadecimal(sha256(credential).prefix(8)) }

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
-import Invitations
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiInvitations
 
 /// The way into a detector at one time. It judges whether the nodes of a `SenderBook` would still get in. Pure.
 package struct Entrance: Sendable {

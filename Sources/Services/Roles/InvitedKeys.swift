@@ -1,8 +1,8 @@
-import HeartbeatProtocol
-import Invitations
 import PhiAccrual
-import Platform
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 
 /// Adds, lists, and removes the lines of invitations in role files. Their comments begin with the word `invited`. Other lines stay
 /// as they are.

@@ -1,7 +1,7 @@
-import Invitations
 import PhiAccrual
-import Platform
-import ZeroMQ
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 
 /// The directory `keys` in a state directory. A detector with `listen` keeps its key and its role files there, and leaves what
 /// `phi invite` needs to know.

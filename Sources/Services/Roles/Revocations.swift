@@ -1,5 +1,5 @@
-import Invitations
-import Platform
+import PhiInvitations
+import PhiPlatform
 
 /// The fingerprints of the revoked invitations, one in each line of the file `revoked` of a state directory.
 ///

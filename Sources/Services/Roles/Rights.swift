@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What a key or a token may do.
 package struct Rights: Hashable, Sendable {

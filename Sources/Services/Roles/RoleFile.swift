@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// What the holders of keys or tokens are to a service. The raw value is the name of the file that lists them.
 package enum Role: String, CaseIterable, Sendable {

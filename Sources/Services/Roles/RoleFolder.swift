@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiZeroMQ
 
 /// The role files of a folder, each as it was when it was last valid. A missing file has no lines.
 package struct RoleFolder: Sendable {

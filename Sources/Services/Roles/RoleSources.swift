@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// All files that decide who may come: the stated role files, those of the state directory, and the revocations.
 package struct RoleSources: Sendable {

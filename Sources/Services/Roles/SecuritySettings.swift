@@ -1,5 +1,5 @@
-import Invitations
-import ZeroMQ
+import PhiInvitations
+import PhiZeroMQ
 
 /// How a service protects its ports, as its user stated it.
 package struct SecuritySettings: Hashable, Sendable {

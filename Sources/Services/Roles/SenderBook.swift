@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Invitations
 import PhiAccrual
-import Platform
+import PhiHeartbeatProtocol
+import PhiInvitations
+import PhiPlatform
 
 /// How each node last got in. It tells who uses a key, and why a node can no longer get in. Pure, except for `read` and `write`.
 package struct SenderBook: Sendable {

@@ -1,4 +1,4 @@
-import CZlib
+import PhiCZlib
 
 /// CRC-32 of bytes, as in gzip.
 ///

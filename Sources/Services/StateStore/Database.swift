@@ -1,4 +1,4 @@
-import CSQLite
+import PhiCSQLite
 
 /// A connection to an SQLite database. Only one thread at a time may use it: its owner has a lock or a queue for that.
 final class Database: @unchecked Sendable {

@@ -1,6 +1,6 @@
-import BinaryCoding
 import PhiAccrual
-import Platform
+import PhiBinaryCoding
+import PhiPlatform
 import Synchronization
 
 /// The journal: a file of records that are not yet in SQLite's tables. Each record is appended by one write. Once

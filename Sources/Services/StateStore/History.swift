@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// An event in the history, or the first heartbeats of a group within one second.
 ///

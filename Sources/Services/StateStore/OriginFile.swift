@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Shows whether a state folder is a copy, whose event log may be older than what subscribers have seen.
 ///

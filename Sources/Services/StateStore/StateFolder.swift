@@ -1,7 +1,7 @@
-import BinaryCoding
-import DurableFiles
-import Platform
-import PlatformFoundation
+import PhiBinaryCoding
+import PhiDurableFiles
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// Which file a path leads to.
 struct FileIdentity: Hashable {

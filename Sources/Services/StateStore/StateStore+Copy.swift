@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 extension StateStore {
     /// A larger store would take too much memory.

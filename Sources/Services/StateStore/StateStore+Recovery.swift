@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 extension StateStore {
     /// Opens the state store in a folder, or creates one.

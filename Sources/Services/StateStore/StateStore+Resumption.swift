@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 // How a state store that was lost comes back while the service runs.
 

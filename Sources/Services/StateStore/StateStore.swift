@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// Persists events, learned state, and operator changes across restarts.

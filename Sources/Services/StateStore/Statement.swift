@@ -1,4 +1,4 @@
-import CSQLite
+import PhiCSQLite
 
 /// A prepared statement of a `Database`.
 final class Statement {

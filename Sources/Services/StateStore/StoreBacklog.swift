@@ -1,6 +1,6 @@
 import DequeModule
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Learned state of some nodes, or of a group: what one write stores or removes.
 package enum StoredPage: Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What a service restores from its state store when it starts. The learned state of nodes is read separately, node by
 /// node.

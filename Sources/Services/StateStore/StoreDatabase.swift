@@ -1,6 +1,6 @@
-import CSQLite
 import Dispatch
-import Platform
+import PhiCSQLite
+import PhiPlatform
 import Synchronization
 
 /// The open SQLite database: one connection for the thread that writes, another for concurrent checkpoints. Only one

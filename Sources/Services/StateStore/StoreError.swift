@@ -1,6 +1,6 @@
-import CSQLite
 import PhiAccrual
-import Platform
+import PhiCSQLite
+import PhiPlatform
 
 /// Why a service cannot persist its state, at its start or later.
 package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {

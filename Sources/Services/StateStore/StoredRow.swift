@@ -1,5 +1,5 @@
-import CSQLite
 import PhiAccrual
+import PhiCSQLite
 
 /// A value stored as one row of a table.
 protocol StoredRow {

@@ -1,6 +1,6 @@
-import Charts
 import Foundation
 import PhiAccrual
+import PhiCharts
 import Testing
 
 @Suite struct `An axis` {

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Charts
+@testable import PhiCharts
 
 @Suite struct `A chart` {
     /// A chart with both axes from 0 to 10.

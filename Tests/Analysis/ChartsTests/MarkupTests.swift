@@ -1,5 +1,5 @@
-import Charts
-import TestSupport
+import PhiCharts
+import PhiTestSupport
 import Testing
 
 @Suite struct `A piece of markup` {

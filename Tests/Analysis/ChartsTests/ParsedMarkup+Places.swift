@@ -1,4 +1,4 @@
-import TestSupport
+import PhiTestSupport
 
 extension ParsedMarkup {
     func paths(_ kind: String) -> [[Place]] {

@@ -1,11 +1,11 @@
-import Comparison
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiComparison
+import PhiTestSupport
 import Testing
 
-@testable import ArrivalReport
-@testable import ComparisonReport
+@testable import PhiArrivalReport
+@testable import PhiComparisonReport
 
 @Suite struct `A comparison page` {
     private static let hostile = "<script>alert('x')</script>\"&amp;\u{202E}"

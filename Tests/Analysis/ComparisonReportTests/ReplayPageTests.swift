@@ -1,7 +1,7 @@
-import Evaluation
+import PhiEvaluation
 import Testing
 
-@testable import ArrivalReport
+@testable import PhiArrivalReport
 
 @Suite struct `The report of a replay` {
     /// A heartbeat each second with a timeout of two. Each hundredth is late, and later than the one before.

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `Bootstrap blocks` {
     /// For each node, the blocks of its evaluated arrivals in order.

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A bootstrap ratio` {
     private let plan = BootstrapBlocks(RecordedArrivals.taking(turns: [40_200]))

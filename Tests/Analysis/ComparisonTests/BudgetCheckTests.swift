@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A budget check` {
     private func check(timesPromised factor: Double, scatter: Double) -> BudgetCheck {

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A ratio over clusters` {
     @Test func `is the ratio of sums, with an interval from the residuals of clusters`() {

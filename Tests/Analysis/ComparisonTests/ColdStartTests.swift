@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A cold start` {
     /// One heartbeat per second, and a pause of 7 s before every 30th.

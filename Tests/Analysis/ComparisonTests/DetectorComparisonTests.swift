@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A detector comparison` {
     @Test func `evaluates the whole recording, its halves, and bootstrap draws`() throws {

@@ -1,11 +1,11 @@
 import Foundation
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiRecordings
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
-@testable import Comparison
+@testable import PhiComparison
 
 /// Files can contain anything. A comparison must still end with finite numbers.
 @Suite struct `A comparison on an edge-case trace` {

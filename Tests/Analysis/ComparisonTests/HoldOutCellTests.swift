@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A hold-out cell` {
     private func curve(_ name: String, _ points: [(rate: Double, timeout: Double)]) -> ParetoCurve {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `One setting for all` {
     /// Nodes with these intervals in seconds. Each loses three heartbeats in a row after every `period` that arrive.

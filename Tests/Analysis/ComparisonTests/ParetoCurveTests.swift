@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A curve of timeouts against mistakes` {
     private let curve = ParetoCurve(

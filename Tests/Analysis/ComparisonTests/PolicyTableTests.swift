@@ -1,8 +1,8 @@
 import Foundation
-import NetworkProfiles
 import PhiAccrual
-import Planning
-import TestSupport
+import PhiNetworkProfiles
+import PhiPlanning
+import PhiTestSupport
 import Testing
 
 /// The tables of timeouts in `docs/internals/evaluation.md`. Run this test with `PHI_GOLDEN=write` to write them anew.

@@ -1,8 +1,8 @@
-import Comparison
 import Foundation
-import NetworkProfiles
 import PhiAccrual
-import Recordings
+import PhiComparison
+import PhiNetworkProfiles
+import PhiRecordings
 import Testing
 
 private let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? ""

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import Recordings
+import PhiRecordings
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `Recorded arrivals` {
     @Test func `are the fresh heartbeats of all nodes in order of arrival`() throws {

@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A synthetic family` {
     private let seed: UInt64 = 17

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 @Suite struct `A threshold sweep` {

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `Trace diagnostics` {
     private static let trace = RecordedArrivals.madeUp(nodes: 2, heartbeats: 1000, seed: 4)

@@ -1,11 +1,11 @@
-import Evaluation
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiTraces
+import PhiTuning
 import Testing
-import Traces
-import Tuning
 
 /// Nodes of one group, each with an interval and with silences, in seconds.
 private struct Fleet {

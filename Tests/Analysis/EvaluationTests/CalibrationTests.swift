@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import Evaluation
+@testable import PhiEvaluation
 
 @Suite struct `The calibration of φ` {
     /// φ of *n* arrivals that keep the promise exactly: a share of 10^−φ lies above each φ.

@@ -1,8 +1,8 @@
-import Evaluation
 import Foundation
 import PhiAccrual
+import PhiEvaluation
+import PhiTraces
 import Testing
-import Traces
 
 /// A replay that checks every number it produces.
 struct CheckedReplay: ModelVisitor {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Bytes of valid traces are changed at random. The reader gives rows or a `TraceError`. The replay ends with finite

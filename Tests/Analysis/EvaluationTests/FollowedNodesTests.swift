@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 import Testing
 
 @Suite struct `A followed node` {

@@ -1,4 +1,4 @@
-import Evaluation
+import PhiEvaluation
 
 /// Builds the input of `QualityRecorder` from arrivals in seconds, each with the deadline that it sets.
 struct ArrivalBuilder {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import Evaluation
+@testable import PhiEvaluation
 
 @Suite struct `The quality of a detector` {
     @Test func `is unknown without recorded arrivals`() {

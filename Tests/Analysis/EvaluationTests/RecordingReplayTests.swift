@@ -1,9 +1,9 @@
-import BinaryCoding
-import Evaluation
 import Foundation
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiBinaryCoding
+import PhiEvaluation
+import PhiRecordings
+import PhiTestSupport
 import Testing
 
 @Suite struct `A replay of a recording` {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Evaluation
+@testable import PhiEvaluation
 
 @Suite struct `The element of a rank` {
     private func element(ofRank rank: Int, in numbers: [Double]) -> Double {

@@ -1,6 +1,6 @@
-import Evaluation
 import PhiAccrual
-import TestSupport
+import PhiEvaluation
+import PhiTestSupport
 import Testing
 
 @Suite struct `A suspicion` {

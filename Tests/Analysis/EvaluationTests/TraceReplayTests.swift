@@ -1,9 +1,9 @@
-import Evaluation
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiEvaluation
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A replay` {
     @Test func `computes the deadlines of a regular sender to 2 ns`() throws {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Planning
+import PhiPlanning
 import Testing
 
 @Suite struct `The figures of the benchmarks in a plan` {

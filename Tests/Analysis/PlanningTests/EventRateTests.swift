@@ -1,4 +1,4 @@
-import Planning
+import PhiPlanning
 import Testing
 
 @Suite struct `A rate of events` {

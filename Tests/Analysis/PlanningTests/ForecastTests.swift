@@ -1,9 +1,9 @@
-import NetworkProfiles
 import PhiAccrual
-import Planning
-import Simulation
+import PhiNetworkProfiles
+import PhiPlanning
+import PhiSimulation
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A forecast` {
     private static func sample(_ seed: UInt64 = 1) -> ForecastSample {

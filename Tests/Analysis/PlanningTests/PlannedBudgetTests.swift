@@ -1,6 +1,6 @@
-import NetworkProfiles
 import PhiAccrual
-import Planning
+import PhiNetworkProfiles
+import PhiPlanning
 import Testing
 
 @Suite struct `A budget in a plan` {

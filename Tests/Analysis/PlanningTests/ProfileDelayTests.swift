@@ -1,6 +1,6 @@
-import Comparison
-import NetworkProfiles
 import PhiAccrual
+import PhiComparison
+import PhiNetworkProfiles
 import Testing
 
 @Suite struct `Delays from a network profile` {

@@ -1,8 +1,8 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `A damaged recording` {
     private let scratch = Scratch()

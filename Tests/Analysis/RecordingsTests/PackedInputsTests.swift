@@ -1,6 +1,6 @@
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiRecordings
+import PhiTestSupport
 import Testing
 
 @Suite struct `Packed inputs` {

@@ -1,8 +1,8 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `The bytes of a recording` {
     @Test func `are pinned for the start of a file and every kind of record`() throws {

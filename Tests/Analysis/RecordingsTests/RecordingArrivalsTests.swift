@@ -1,9 +1,9 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
+import PhiTraces
 import Testing
-import Traces
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `The gaps of a recording` {
     /// Records one node as a service does: each file begins with the state of the detector. Times are seconds.

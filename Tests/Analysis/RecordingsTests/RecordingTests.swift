@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `A recording` {
     private let scratch = Scratch()

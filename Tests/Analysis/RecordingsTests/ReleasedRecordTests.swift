@@ -1,8 +1,8 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `The golden records of releases` {
     private static let releases: [(String, UInt32)] = [

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import Recordings
+import PhiRecordings
 
 /// A temporary folder for one test. It is removed with this object.
 final class Scratch {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Recordings
+@testable import PhiRecordings
 
 @Suite struct `An exported trace` {
     private let scratch = Scratch()

@@ -1,6 +1,6 @@
-import NetworkProfiles
 import PhiAccrual
-import TestSupport
+import PhiNetworkProfiles
+import PhiTestSupport
 
 /// The default detector, for tests that give it each heartbeat themselves. Its nodes form one group, and times are nanoseconds.
 struct DefaultDetector {

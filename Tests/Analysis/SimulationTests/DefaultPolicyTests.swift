@@ -1,6 +1,6 @@
-import NetworkProfiles
 import PhiAccrual
-import TestSupport
+import PhiNetworkProfiles
+import PhiTestSupport
 import Testing
 
 /// A detector with the settings that a service has by default, and nodes of one group.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 @Suite struct `A new node whose first heartbeats are delayed twice` {

@@ -1,7 +1,7 @@
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `The silence of a whole group` {

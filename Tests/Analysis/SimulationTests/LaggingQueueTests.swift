@@ -1,6 +1,6 @@
-import NetworkProfiles
 import PhiAccrual
-import Simulation
+import PhiNetworkProfiles
+import PhiSimulation
 import Testing
 
 @Suite struct `Heartbeats that wait in the queues of the system` {

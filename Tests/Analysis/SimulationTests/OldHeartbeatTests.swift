@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// A node sends regularly, and then its path is cut for longer than its timeout.

@@ -1,7 +1,7 @@
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
 /// Random mixtures of all faults, followed by a stable time.

@@ -1,8 +1,8 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import Simulation
+@testable import PhiSimulation
 
 /// Two detectors hear the same random lives. One of them is persisted and restored at random instants, and the other one goes on.
 @Suite struct `A restart of the detector` {

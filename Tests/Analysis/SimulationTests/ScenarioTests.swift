@@ -1,4 +1,4 @@
-import Simulation
+import PhiSimulation
 import Testing
 
 @Suite struct `A scenario file` {

@@ -1,6 +1,6 @@
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiSimulation
+import PhiTestSupport
 
 /// Checks a simulated run against the bound in `docs/internals/deadlines.md`.
 ///

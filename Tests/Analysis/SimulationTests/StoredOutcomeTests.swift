@@ -1,8 +1,8 @@
 import Foundation
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
 /// What the default detector does in each scenario, as text beside it.

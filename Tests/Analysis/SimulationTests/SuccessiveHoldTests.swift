@@ -1,6 +1,6 @@
-import NetworkProfiles
 import PhiAccrual
-import Simulation
+import PhiNetworkProfiles
+import PhiSimulation
 import Testing
 
 @Suite struct `A node that dies while one hold follows another` {

@@ -1,6 +1,6 @@
-import TestSupport
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
 /// A file of checks whose form and failures follow from a seed.
 private struct MadeChecks {

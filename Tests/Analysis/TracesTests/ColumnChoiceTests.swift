@@ -1,7 +1,7 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `The columns of a table` {
     private static let misleading: [MadeTable] = [

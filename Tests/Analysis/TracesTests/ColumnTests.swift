@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A column of arrival times` {
     @Test func `is one node with heartbeats numbered from 0`() {

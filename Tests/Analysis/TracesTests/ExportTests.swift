@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `The exports of other programs` {
     private static let early = Beat.all.filter { $0.number < 30 }

@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A gzipped trace` {
     @Test(arguments: [1, 40_000]) func `reads like the plain trace`(count: Int) throws {

@@ -1,6 +1,6 @@
 import Foundation
+import PhiTraces
 import Testing
-import Traces
 
 /// One heartbeat of a made-up table. Three nodes send 40 each, 6 s apart, with phases and delays of their own.
 struct Beat: Sendable {

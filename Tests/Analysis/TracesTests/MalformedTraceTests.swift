@@ -1,6 +1,6 @@
 import Foundation
+import PhiTraces
 import Testing
-import Traces
 
 private let columns = "node,seq,sent_ns,arrival_ns"
 private let openings =

@@ -1,6 +1,6 @@
-import CZlib
 import Foundation
-import Traces
+import PhiCZlib
+import PhiTraces
 
 /// The result of reading one file: its rows and nodes, and the error that ended the reading, if any.
 struct Reading: Equatable {

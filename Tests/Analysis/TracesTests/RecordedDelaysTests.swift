@@ -1,6 +1,6 @@
 import Foundation
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `Recorded delays` {
     private func delays(_ lines: [String]) throws -> [Int64] {

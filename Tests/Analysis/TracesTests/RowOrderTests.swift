@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `The rows of a trace` {
     private static let orders: [[Beat]] = [

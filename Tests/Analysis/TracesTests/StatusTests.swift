@@ -1,6 +1,6 @@
-import TestSupport
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `The status of a check` {
     private static let early = Beat.all.filter { $0.number < 30 }

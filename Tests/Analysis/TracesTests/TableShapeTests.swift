@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `The shape of a table` {
     private static let clean = MadeTable("time,host") { "\($0.iso),\($0.name)" }

@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A table with other columns` {
     @Test func `is read by its header, in any order and with units`() {

@@ -1,6 +1,6 @@
 import Foundation
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A trace that is read ahead` {
     /// Around the ends of blocks.

@@ -1,7 +1,7 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `A trace` {
     @Test func `is read row by row, with nodes numbered by appearance`() throws {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 import Testing
 
 @Suite struct `Binary values` {

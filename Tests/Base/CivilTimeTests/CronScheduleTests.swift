@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 import Testing
 
 /// The expected starts are those of Debian's cron 3.0pl1-162, run under libfaketime in Europe/Berlin through both changes of 2024.

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 import Testing
 
 @Suite struct `The schedule of another scheduler` {

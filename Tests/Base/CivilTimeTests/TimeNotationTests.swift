@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 import Testing
 
 /// 2025-03-17 13:05:07 UTC.

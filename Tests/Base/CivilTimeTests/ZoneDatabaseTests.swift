@@ -1,8 +1,8 @@
 import Foundation
-import Platform
+import PhiPlatform
 import Testing
 
-@testable import CivilTime
+@testable import PhiCivilTime
 
 @Suite struct `The time zone database` {
     private static let folder = ZoneDirectory.path ?? ""

@@ -1,4 +1,4 @@
-import Curl
+import PhiCurl
 import Testing
 
 @Suite struct `The certificate authorities` {

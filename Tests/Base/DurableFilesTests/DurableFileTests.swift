@@ -1,5 +1,5 @@
-import DurableFiles
 import Foundation
+import PhiDurableFiles
 import Testing
 
 @Suite final class `A durable file` {

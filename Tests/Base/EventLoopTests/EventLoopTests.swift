@@ -1,8 +1,8 @@
-import EventLoop
 import PhiAccrual
-import SocketTestSupport
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `An event loop` {
     private static func loop(until stop: WakeUp, isExact: Bool) throws -> EventLoop {

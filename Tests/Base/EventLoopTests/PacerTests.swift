@@ -1,5 +1,5 @@
-import EventLoop
 import PhiAccrual
+import PhiEventLoop
 import Testing
 
 @Suite struct `A pacer` {

@@ -1,10 +1,10 @@
-import EventLoop
 import Foundation
 import PhiAccrual
-import SocketTestSupport
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Synchronization
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `A poller` {
     @Test func `reports which sockets and file descriptors are readable`() throws {

@@ -1,4 +1,4 @@
-import PlainText
+import PhiPlainText
 import Testing
 
 struct `A cell of CSV` {

@@ -1,5 +1,5 @@
 import Foundation
-import PlainText
+import PhiPlainText
 import Testing
 
 struct `A text file` {

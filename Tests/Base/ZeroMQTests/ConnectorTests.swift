@@ -1,9 +1,9 @@
-import EventLoop
-import Platform
-import SocketTestSupport
+import PhiEventLoop
+import PhiPlatform
+import PhiSocketTestSupport
 import Testing
 
-@testable import ZeroMQ
+@testable import PhiZeroMQ
 
 private var hasIPv6: Bool {
     let descriptor = InternetAddress.ipv6(isLoopback: true).openListener(port: 0, backlog: 1).descriptor

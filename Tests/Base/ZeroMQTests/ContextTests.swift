@@ -1,9 +1,9 @@
-import EventLoop
 import Foundation
-import SocketTestSupport
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Synchronization
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `A context` {
     @Test func `that is shut down ends a poll without a timeout`() throws {

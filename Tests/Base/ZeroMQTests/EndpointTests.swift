@@ -1,5 +1,5 @@
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite struct `An endpoint` {
     @Test func `is its address, without security unless stated`() {

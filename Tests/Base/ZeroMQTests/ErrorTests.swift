@@ -1,6 +1,6 @@
 import Foundation
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `An error` {
     let context: Context

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ZeroMQ
+@testable import PhiZeroMQ
 
 @Suite struct `The time for a handshake` {
     @Test(arguments: [(4, 2, 5), (4, 3, 0), (4, 3, 4)] as [(Int32, Int32, Int32)])

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import ZeroMQ
+@testable import PhiZeroMQ
 
 @Suite struct `The socket options of the Python package` {
     @Test func `are those of a sender in Swift`() throws {

@@ -1,6 +1,6 @@
-import SocketTestSupport
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `A monitor` {
     let context: Context

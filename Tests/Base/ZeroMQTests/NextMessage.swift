@@ -1,6 +1,6 @@
-import EventLoop
-import SocketTestSupport
-import ZeroMQ
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 
 struct TimedOut: Error {}
 

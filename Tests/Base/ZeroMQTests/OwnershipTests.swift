@@ -57,7 +57,7 @@ struct `The compiler` {
         }
         """,
     ]) func `rejects two owners of one socket`(source: String) throws {
-        let (succeeded, output) = try Compiler.check("import EventLoop\nimport ZeroMQ\n" + source)
+        let (succeeded, output) = try Compiler.check("import PhiEventLoop\nimport PhiZeroMQ\n" + source)
         #expect(!succeeded)
         #expect(
             [
@@ -70,8 +70,8 @@ struct `The compiler` {
     @Test func `accepts one owner after the other`() throws {
         let (succeeded, output) = try Compiler.check(
             """
-            import EventLoop
-            import ZeroMQ
+            import PhiEventLoop
+            import PhiZeroMQ
             func move(in context: Context) throws {
                 let socket = try Socket(.push, in: context)
                 try socket.send([1])
@@ -96,7 +96,7 @@ private enum Compiler {
         .standardized
 
     static var isUsable: Bool {
-        swiftc != nil && FileManager.default.fileExists(atPath: modules.appending(path: "ZeroMQ.swiftmodule").path)
+        swiftc != nil && FileManager.default.fileExists(atPath: modules.appending(path: "PhiZeroMQ.swiftmodule").path)
     }
 
     /// Compiles through the passes that check ownership and sending. `-typecheck` stops before them.
@@ -116,7 +116,7 @@ private enum Compiler {
         .filter { FileManager.default.fileExists(atPath: $0.appending(path: "module.modulemap").path) }
         var arguments = ["-swift-version", "6", "-package-name", package, "-parse-as-library"]
         arguments += ["-emit-sil", "-o", "/dev/null", file.path]
-        let randomFill = modules.deletingLastPathComponent().appending(path: "CRandomFill.build")
+        let randomFill = modules.deletingLastPathComponent().appending(path: "PhiCRandomFill.build")
         for folder in [modules, randomFill] + modulesOfC { arguments += ["-I", folder.path] }
         process.arguments = arguments
         (process.standardOutput, process.standardError) = (output, output)

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 import Testing
 
 @Suite struct `The wait before a lost heartbeat is repeated` {

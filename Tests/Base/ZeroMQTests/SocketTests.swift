@@ -1,8 +1,8 @@
-import EventLoop
 import Foundation
-import SocketTestSupport
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) struct `A socket` {
     let context: Context

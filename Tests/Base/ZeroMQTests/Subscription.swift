@@ -1,5 +1,5 @@
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 /// An XPUB, and a SUB whose subscription is in effect.
 struct Subscription: ~Copyable {

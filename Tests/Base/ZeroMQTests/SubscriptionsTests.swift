@@ -1,7 +1,7 @@
-import EventLoop
-import SocketTestSupport
+import PhiEventLoop
+import PhiSocketTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite(.timeLimit(.minutes(1))) final class `The subscriptions of a socket` {
     private let context: Context

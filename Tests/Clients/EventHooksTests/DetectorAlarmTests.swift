@@ -1,5 +1,5 @@
-import EventHooks
-import HeartbeatProtocol
+import PhiEventHooks
+import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `A detector that cannot judge` {

@@ -1,6 +1,6 @@
-import EventHooks
 import Foundation
-import TestSupport
+import PhiEventHooks
+import PhiTestSupport
 import Testing
 
 @Suite struct `Hooks for events` {

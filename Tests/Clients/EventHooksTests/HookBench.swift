@@ -1,9 +1,9 @@
-import ChildProcesses
-import EventHooks
 import Foundation
-import HeartbeatProtocol
+import PhiChildProcesses
+import PhiEventHooks
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Synchronization
-import TestSupport
 import Testing
 
 /// Hooks whose commands end, and whose timers fire, when a test says so.

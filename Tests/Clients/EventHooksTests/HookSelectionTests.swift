@@ -1,6 +1,6 @@
-import EventHooks
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventHooks
+import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `The events for a command` {

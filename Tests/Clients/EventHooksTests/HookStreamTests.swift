@@ -1,7 +1,7 @@
-import ChildProcesses
-import EventHooks
+import PhiChildProcesses
+import PhiEventHooks
+import PhiTestSupport
 import Synchronization
-import TestSupport
 import Testing
 
 @Suite struct `The streams of a command` {

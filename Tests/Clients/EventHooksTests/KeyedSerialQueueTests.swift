@@ -1,5 +1,5 @@
-import EventHooks
 import PhiAccrual
+import PhiEventHooks
 import Testing
 
 @Suite struct `A keyed serial queue` {

@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 import Testing
 
 @testable import HeartbeatPublisher

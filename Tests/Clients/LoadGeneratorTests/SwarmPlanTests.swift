@@ -1,5 +1,5 @@
-import LoadGenerator
 import PhiAccrual
+import PhiLoadGenerator
 import Testing
 
 @Suite struct `The plan of a swarm` {

@@ -1,7 +1,7 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// A reconciler in virtual time, with receivers that answer at once.
 struct Bench {

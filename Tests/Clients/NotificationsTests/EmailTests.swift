@@ -1,9 +1,9 @@
-import Curl
-import HeartbeatProtocol
-import Incidents
+import PhiCurl
+import PhiHeartbeatProtocol
+import PhiIncidents
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A mail` {
     private func receiver(_ url: String = "smtp://mail.invalid", password: String? = nil, starttls: String? = nil)

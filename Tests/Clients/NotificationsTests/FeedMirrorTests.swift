@@ -1,8 +1,8 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A subscriber of a feed` {
     private var mirror = FeedMirror(source: "the detector", level: nil, at: Instant(nanoseconds: 0))

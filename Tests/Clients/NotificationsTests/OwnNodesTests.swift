@@ -1,8 +1,8 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A receiver follows its own nodes` {
     private static let kinds = Receiver.Kind.allCases.filter { $0 != .alive }

@@ -1,9 +1,9 @@
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `The queue of a receiver` {
     private static let kinds = Receiver.Kind.allCases.filter(\.traits.getsIncidents)

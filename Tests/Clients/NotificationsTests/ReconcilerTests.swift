@@ -1,9 +1,9 @@
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A receiver` {
     private let a = Incident.down("a")

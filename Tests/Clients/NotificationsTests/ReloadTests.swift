@@ -1,7 +1,7 @@
-import Incidents
+import PhiIncidents
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A receiver in a changed configuration` {
     private static let kinds = Receiver.Kind.allCases.filter { $0 != .alive }

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A request` {
     private let time = Timestamp(unixNanoseconds: 1_800_000_000_000_000_000)

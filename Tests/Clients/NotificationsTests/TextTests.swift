@@ -1,8 +1,8 @@
-import HeartbeatProtocol
-import Incidents
+import PhiHeartbeatProtocol
+import PhiIncidents
 import Testing
 
-@testable import Notifications
+@testable import PhiNotifications
 
 @Suite struct `A message for people` {
     private let link = "https://ops.invalid/phi/#incident?id=rack&subject=rack%3D2&at=0"

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiClient
+import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `A cursor of events` {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 import Testing
 
 private func transition(

@@ -1,7 +1,7 @@
 import Testing
 
-@testable import HeartbeatProtocol
 @testable import PhiClient
+@testable import PhiHeartbeatProtocol
 
 /// A reader in virtual time.
 struct QuorumReader {

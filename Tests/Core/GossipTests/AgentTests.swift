@@ -1,6 +1,6 @@
-import Gossip
-import HeartbeatProtocol
 import PhiAccrual
+import PhiGossip
+import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `An agent that gossips` {

@@ -1,7 +1,7 @@
-import Gossip
-import NetworkProfiles
 import PhiAccrual
-import Simulation
+import PhiGossip
+import PhiNetworkProfiles
+import PhiSimulation
 import Testing
 
 @Suite struct `A cluster that gossips` {

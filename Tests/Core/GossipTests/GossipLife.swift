@@ -1,7 +1,7 @@
-import Gossip
-import NetworkProfiles
 import PhiAccrual
-import Simulation
+import PhiGossip
+import PhiNetworkProfiles
+import PhiSimulation
 
 /// The random life of a cluster in virtual time. After each step, it compares what the running agents say with what happened.
 struct GossipLife {

@@ -1,9 +1,9 @@
 import Foundation
-import Gossip
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiGossip
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `A cluster that gossips for long` {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual

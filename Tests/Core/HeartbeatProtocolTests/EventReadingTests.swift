@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 /// Gives each field a random value, so that a new field cannot be left out.
 private struct RandomFields: JSONFields {

@@ -1,8 +1,8 @@
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import HeartbeatProtocol
 @testable import PhiAccrual
+@testable import PhiHeartbeatProtocol
 
 @Suite struct `An explanation` {
     private func explanation(

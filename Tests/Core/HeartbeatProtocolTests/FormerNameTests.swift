@@ -1,5 +1,5 @@
 import Foundation
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
 @testable import PhiAccrual

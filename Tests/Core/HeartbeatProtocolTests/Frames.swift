@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// A frame as a detector decodes it.
 struct ReadHeartbeat: Hashable {

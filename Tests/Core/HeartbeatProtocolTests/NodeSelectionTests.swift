@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `A selection of nodes` {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 @Suite struct `An edit of a policy` {
     private func result(of edit: String, on policy: String) throws -> String {

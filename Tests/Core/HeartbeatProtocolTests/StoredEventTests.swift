@@ -1,7 +1,7 @@
 import Testing
 
-@testable import HeartbeatProtocol
 @testable import PhiAccrual
+@testable import PhiHeartbeatProtocol
 
 @Suite struct `A stored event` {
     /// Labels that look like the fields.

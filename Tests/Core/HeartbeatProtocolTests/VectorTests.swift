@@ -1,6 +1,6 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
 /// `docs/reference/vectors.json` is for implementers of nodes and subscribers.

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
 private let (minute, day): (Int64, Int64) = (60_000_000_000, 86_400_000_000_000)

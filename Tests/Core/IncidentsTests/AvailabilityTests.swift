@@ -1,8 +1,8 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 /// Events in the form of the state store, with times in seconds after `origin`.
 private struct Past {

@@ -1,6 +1,6 @@
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @Suite struct `The incident of a domain` {

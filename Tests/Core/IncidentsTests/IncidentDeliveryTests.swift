@@ -1,8 +1,8 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 /// Six nodes in rack 1, and ten in rack 2.
 private func racks() -> Watch {

@@ -1,8 +1,8 @@
-import Incidents
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiIncidents
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `Incidents of the real detector` {

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
 @Suite struct `An observer that starts between failures` {

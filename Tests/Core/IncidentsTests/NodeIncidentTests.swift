@@ -1,8 +1,8 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 @Suite struct `The incident of a node` {
     var watch = Watch(unlabelled("db", 9))

@@ -1,7 +1,7 @@
-import BinaryCoding
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiBinaryCoding
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @Suite struct `Saved incidents` {

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
 /// A tracker in virtual time, with the messages that a person would get.

@@ -1,6 +1,6 @@
 import Foundation
-import NetworkProfiles
 import PhiAccrual
+import PhiNetworkProfiles
 import Testing
 
 @Suite struct `A network profile` {

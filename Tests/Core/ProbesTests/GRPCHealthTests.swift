@@ -1,7 +1,7 @@
-import HeartbeatFormat
 import PhiAccrual
-import Probes
-import TestSupport
+import PhiHeartbeatFormat
+import PhiProbes
+import PhiTestSupport
 import Testing
 
 struct `A gRPC health check` {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Probes
+import PhiProbes
 import Testing
 
 /// Each row says what a target answers, one letter a probe, and what the rule tells a detector: `♥` a heartbeat, `✝` a failure, `†` one

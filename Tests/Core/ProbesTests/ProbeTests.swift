@@ -1,5 +1,5 @@
 import PhiAccrual
-import Probes
+import PhiProbes
 import Testing
 
 struct `The slots of a target` {

@@ -1,7 +1,7 @@
-import HeartbeatFormat
 import PhiAccrual
-import Probes
-import TestSupport
+import PhiHeartbeatFormat
+import PhiProbes
+import PhiTestSupport
 
 /// Servers, a name server, the decisions of a prober, and a detector with its defaults, in virtual time.
 struct ProbedWorld {

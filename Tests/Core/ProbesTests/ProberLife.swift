@@ -1,6 +1,6 @@
 import PhiAccrual
-import Probes
-import TestSupport
+import PhiProbes
+import PhiTestSupport
 
 /// A random life of a prober, its targets, and its detector. It knows what is true of each node, and collects the verdicts that contradict it.
 struct ProberLife {

@@ -1,8 +1,8 @@
 import Foundation
-import HeartbeatFormat
 import PhiAccrual
-import Probes
-import TestSupport
+import PhiHeartbeatFormat
+import PhiProbes
+import PhiTestSupport
 import Testing
 
 struct `A prober with its detector` {

@@ -1,11 +1,11 @@
 import Foundation
-import Invitations
-import NetworkProfiles
 import PhiConfiguration
-import PlainText
-import Roles
-import Simulation
-import TestSupport
+import PhiInvitations
+import PhiNetworkProfiles
+import PhiPlainText
+import PhiRoles
+import PhiSimulation
+import PhiTestSupport
 
 extension FuzzTarget {
     /// What people write in an editor.

@@ -1,6 +1,6 @@
 import Foundation
+import PhiTestSupport
 import Synchronization
-import TestSupport
 
 /// One parser, with inputs that it accepts. `FuzzTests` mutates them by chance, and `tools/fuzz` by coverage.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// A trap ends the tests. `tools/fuzz TARGET` then finds an input that causes it.

@@ -1,15 +1,15 @@
-import BinaryCoding
-import Evaluation
 import Foundation
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiBinaryCoding
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTestSupport
 
-@testable import EventHooks
-@testable import Notifications
-@testable import Recordings
-@testable import StateStore
+@testable import PhiEventHooks
+@testable import PhiNotifications
+@testable import PhiRecordings
+@testable import PhiStateStore
 
 extension FuzzTarget {
     /// What Phi wrote itself. Checksums are made right or left out, since they would refuse nearly every input.

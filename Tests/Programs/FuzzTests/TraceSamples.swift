@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Arrivals in each format.
 enum TraceSamples {

@@ -1,4 +1,4 @@
-@testable import Traces
+@testable import PhiTraces
 
 extension FuzzTarget {
     /// The reader that recognises a format and chooses columns, and the parser of each format alone, which is many times faster.

@@ -1,9 +1,9 @@
-import CivilTime
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import Probes
-import ZeroMQ
+import PhiCivilTime
+import PhiHeartbeatProtocol
+import PhiProbes
+import PhiZeroMQ
 
 @testable import PhiCommands
 @testable import PhiConfiguration

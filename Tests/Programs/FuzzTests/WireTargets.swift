@@ -1,15 +1,15 @@
 import Foundation
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import Probes
-import Roles
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiProbes
+import PhiRoles
+import PhiTestSupport
 
-@testable import DetectorCluster
-@testable import DetectorHTTP
-@testable import DetectorService
-@testable import Gossip
+@testable import PhiDetectorCluster
+@testable import PhiDetectorHTTP
+@testable import PhiDetectorService
+@testable import PhiGossip
 
 extension FuzzTarget {
     /// What arrives from a network.

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
+import PhiWatching
 import Testing
-import Watching
 
 @testable import PhiCommands
 

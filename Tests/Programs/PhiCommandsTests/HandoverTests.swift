@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import Watching
+@testable import PhiWatching
 
 @Suite struct `A watcher of suspicions that turns to another detector` {
     private static let verdicts: [Verdict] = [.learning, .trusted, .suspected, .left]

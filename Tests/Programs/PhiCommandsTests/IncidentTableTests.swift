@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiWatching
 import Testing
-import Watching
 
 @testable import PhiCommands
 

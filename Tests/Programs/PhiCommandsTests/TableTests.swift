@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
+import PhiWatching
 import Testing
-import Watching
 
 @testable import PhiCommands
 

@@ -1,5 +1,5 @@
-import CommandSupport
-import HeartbeatProtocol
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 import Testing
 
 struct `What reaches a terminal` {

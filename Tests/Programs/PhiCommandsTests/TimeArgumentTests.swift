@@ -1,6 +1,6 @@
 import ArgumentParser
-import CivilTime
-import HeartbeatProtocol
+import PhiCivilTime
+import PhiHeartbeatProtocol
 import Testing
 
 @testable import PhiCommands

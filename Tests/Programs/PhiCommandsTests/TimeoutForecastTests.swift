@@ -1,7 +1,7 @@
-import NetworkProfiles
 import PhiAccrual
 import PhiConfiguration
-import Planning
+import PhiNetworkProfiles
+import PhiPlanning
 import Testing
 
 @testable import PhiCommands

@@ -1,4 +1,4 @@
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Tests of the real programs, as separate processes on real sockets.

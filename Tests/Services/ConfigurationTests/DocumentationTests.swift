@@ -1,6 +1,6 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
 @testable import PhiConfiguration

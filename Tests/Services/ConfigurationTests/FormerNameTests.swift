@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
 @testable import PhiConfiguration

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiConfiguration
-import Probes
+import PhiProbes
 import Testing
 
 struct `A manifest` {

@@ -1,5 +1,5 @@
-import NetworkProfiles
 import PhiAccrual
+import PhiNetworkProfiles
 
 @testable import PhiConfiguration
 

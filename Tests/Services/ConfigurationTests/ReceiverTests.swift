@@ -1,7 +1,7 @@
 import Foundation
-import Notifications
 import PhiConfiguration
-import Platform
+import PhiNotifications
+import PhiPlatform
 import Testing
 
 @Suite struct `Receivers in a configuration` {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 @Suite struct `An answer of etcd` {
     @Test(arguments: [

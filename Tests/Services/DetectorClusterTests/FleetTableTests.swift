@@ -1,9 +1,9 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 import Testing
 
-@testable import DetectorCluster
-@testable import HeartbeatProtocol
+@testable import PhiDetectorCluster
+@testable import PhiHeartbeatProtocol
 
 private func instant(_ number: Int) -> Instant { Instant(nanoseconds: 0) + .seconds(number) }
 

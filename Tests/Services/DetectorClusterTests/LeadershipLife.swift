@@ -1,6 +1,6 @@
 import PhiAccrual
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// A random life of three machines that run `phi lead`, in virtual time.
 ///

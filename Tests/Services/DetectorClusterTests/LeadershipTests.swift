@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 @Suite struct `The job of a leader` {
     private let a = Leader(node: "a", token: 10, labels: [:])

@@ -1,10 +1,10 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 @Suite struct `Two detectors of a cluster that trust a node` {
     var cluster = SimulatedCluster(["a", "b"])

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 @Suite struct `The notice of a failed run` {
     @Test(arguments: [(nil, false), ("timed out", false), ("disk full", true)] as [(String?, Bool)])

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// The node's timeout is 3 s, so the detector keeps back for 8 s what it concludes from silence.
 @Suite struct `A detector that has just joined its cluster again` {

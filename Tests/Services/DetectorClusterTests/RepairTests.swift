@@ -1,9 +1,9 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 @Suite struct `A cluster with a detector of an earlier release` {
     @Test func `keeps to one lease of presence, and to opinions on leases, until that one is gone`() throws {

@@ -1,9 +1,9 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// The keys of etcd, with its transactions and leases.
 struct SimulatedEtcd {

@@ -3,7 +3,7 @@ import NIOEmbedded
 import PhiAccrual
 import Testing
 
-@testable import DetectorHTTP
+@testable import PhiDetectorHTTP
 
 @Suite struct `HTTP connections that send nothing` {
     private static let limit = 32

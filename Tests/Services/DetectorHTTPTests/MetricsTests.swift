@@ -1,13 +1,13 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Synchronization
-import TestSupport
 import Testing
 
-@testable import DetectorHTTP
-@testable import DetectorService
+@testable import PhiDetectorHTTP
+@testable import PhiDetectorService
 
 @Suite struct `The metrics` {
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()

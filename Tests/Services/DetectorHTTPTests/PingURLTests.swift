@@ -1,9 +1,9 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 import Testing
 
-@testable import DetectorHTTP
+@testable import PhiDetectorHTTP
 
 /// In short: the node, its report, and what else the ping has; or the message of the refusal.
 private func read(_ path: String, as target: String? = nil, body: String = "", agent: String? = nil) -> String {

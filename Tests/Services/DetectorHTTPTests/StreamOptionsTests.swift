@@ -1,6 +1,6 @@
 import Testing
 
-@testable import DetectorHTTP
+@testable import PhiDetectorHTTP
 
 @Suite struct `A listener of events` {
     @Test(

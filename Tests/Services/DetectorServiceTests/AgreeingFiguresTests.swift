@@ -1,15 +1,15 @@
-import ArrivalReport
-import BinaryCoding
-import Evaluation
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiArrivalReport
+import PhiBinaryCoding
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiRecordings
+import PhiTestSupport
+import PhiTuning
 import Testing
-import Tuning
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// Two minutes of a fleet with timeouts of 3 s and 20 s: three short freezes, and five outages.
 @Suite struct `The figures of a troubled fleet` {

@@ -1,10 +1,10 @@
-import EventLoop
 import PhiAccrual
-import Roles
+import PhiEventLoop
+import PhiRoles
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import ReceivingService
+@testable import PhiReceivingService
 
 @Suite struct `A service with keys` {
     @Test func `does not start if a stranger is admitted`() throws {

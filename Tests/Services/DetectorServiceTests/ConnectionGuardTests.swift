@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import ReceivingService
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiReceivingService
 import Testing
 
 extension Instant {

@@ -1,16 +1,16 @@
-import EventLoop
 import HeartbeatPublisher
 import HeartbeatPublisherLifecycle
 import Logging
 import PhiAccrual
 import PhiClient
 import PhiClientLifecycle
+import PhiEventLoop
+import PhiTestSupport
+import PhiZeroMQ
 import ServiceLifecycle
-import TestSupport
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// What other programs use, beside a real detector.
 @Suite struct `The asynchronous libraries` {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `What the detector loop says about itself` {
     @Test func `is believed for two seconds`() {

@@ -1,9 +1,9 @@
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEvaluation
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The sentence about the fleet` {
     private func sentence(afterHours hours: Int64, closingsPerDay: Int64 = 0) -> String {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import ReceivingService
+@testable import PhiReceivingService
 
 @Suite struct `A refused sender` {
     private let board = ProblemBoard()

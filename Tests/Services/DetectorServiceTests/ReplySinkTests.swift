@@ -1,8 +1,8 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Synchronization
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A reply sink` {
     private final class Received: Sendable {

@@ -1,15 +1,15 @@
 import Foundation
-import HeartbeatProtocol
 import Logging
 import PhiClient
 import PhiConfiguration
-import Recordings
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiRecordings
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `A service under load` {
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }

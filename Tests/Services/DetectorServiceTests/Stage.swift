@@ -1,15 +1,15 @@
-import EventLoop
-import HeartbeatProtocol
 import HeartbeatPublisher
 import Logging
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import TestSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// A service on free ports.
 struct Stage {

@@ -1,10 +1,10 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTuning
 import Testing
-import Tuning
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// Twenty minutes of a generated fleet whose nodes send a heartbeat every second.
 private struct TroubledFleet {

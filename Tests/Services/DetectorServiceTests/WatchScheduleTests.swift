@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import ReceivingService
+@testable import PhiReceivingService
 
 @Suite struct `The schedule of the watch on connections` {
     private var schedule = WatchSchedule(maxConnections: 20_000, resident: 0, at: .seconds(0))

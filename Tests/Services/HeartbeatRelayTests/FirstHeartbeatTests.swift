@@ -1,14 +1,14 @@
-import EventLoop
 import Foundation
-import HeartbeatProtocol
 import HeartbeatPublisher
 import Logging
 import PhiAccrual
-import TestSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import HeartbeatRelay
+@testable import PhiHeartbeatRelay
 
 /// A subscriber in a detector's place.
 private final class Receiver {

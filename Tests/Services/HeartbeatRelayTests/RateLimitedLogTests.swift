@@ -1,5 +1,5 @@
 import PhiAccrual
-import ReceivingService
+import PhiReceivingService
 import Testing
 
 @Suite struct `A rate-limited log` {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @testable import HeartbeatPublisher
 

@@ -1,8 +1,8 @@
 import Foundation
-import Invitations
 import PhiAccrual
+import PhiInvitations
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 @Suite struct `The token of an invitation` {
     @Test(arguments: 0..<20 as Range<UInt64>) func `is read whole, or is refused without being quoted`(seed: UInt64)

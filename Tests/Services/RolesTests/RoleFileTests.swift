@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 /// The public keys of the examples in zmq_curve(7).
 private let (first, second) = ("Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID", "rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7")

@@ -1,9 +1,9 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import Roles
+@testable import PhiRoles
 
 @Suite struct `The book of senders` {
     @Test(arguments: [0, 1, 1000, 2001]) func `has the same records after a restart`(count: Int) throws {

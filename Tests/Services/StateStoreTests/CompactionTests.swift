@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `The events before the log` {
     /// Names keep changing, and most nodes are forgotten in the end.

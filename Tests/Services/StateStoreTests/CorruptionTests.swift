@@ -1,8 +1,8 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
 /// Whatever happens to the files of a state folder, the service starts with all events, or with a new log and a reason, or refuses

@@ -1,10 +1,10 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `A damaged database file` {
     private static let events: [StoredEvent] = (1...300).map { .transition($0, of: "n\($0 % 40)") }

@@ -1,10 +1,10 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `A state folder of version 0.1.0` {
     /// Boot ID of the machine that made the fixtures.

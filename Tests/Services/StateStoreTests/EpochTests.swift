@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
-import Platform
-import StateStore
+import PhiPlatform
+import PhiStateStore
 import Testing
 
 @Suite struct `An event log` {

@@ -1,9 +1,9 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `A failing state store` {
     @Test func `stays closed until it is reopened, and the next start keeps all but the log`() throws {

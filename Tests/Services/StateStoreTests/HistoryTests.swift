@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 import Testing
 
 @Suite struct `The history in the state store` {

@@ -1,10 +1,10 @@
-import BinaryCoding
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiBinaryCoding
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `The journal` {
     private static let node = try? NodeIdentity(group: "g", name: "n1")

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import StateStore
+import PhiStateStore
 import Testing
 
 @Suite struct `Learned state` {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
 @testable import PhiAccrual
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `A packed event` {
     private func event(_ json: [UInt8], of node: String?) -> StoredEvent {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
-@testable import StateStore
+@testable import PhiStateStore
 
 // The tests write and compare events as JSON.
 

@@ -1,11 +1,11 @@
-import BinaryCoding
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiBinaryCoding
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `The state schema of a release` {
     private static let releasesWithEventRows = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"]

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
 /// All events of a service, of which it keeps only the last ones.

@@ -1,9 +1,9 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 /// A temporary folder for one test. It is removed with this object.
 final class Scratch {

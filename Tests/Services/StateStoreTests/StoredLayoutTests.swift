@@ -1,10 +1,10 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import StateStore
+@testable import PhiStateStore
 
 @Suite struct `The stored layout` {
     private static let policies: [Policy] = [

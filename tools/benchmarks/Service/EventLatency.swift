@@ -1,8 +1,8 @@
-import EventLoop
 import Foundation
-import HeartbeatProtocol
 import PhiClient
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// How long after its scheduled instant a suspicion reaches its subscriber, with real processes and real sockets.
 ///

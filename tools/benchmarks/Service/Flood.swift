@@ -1,8 +1,8 @@
-import EventLoop
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// Sends heartbeats of many nodes as fast as the receiver accepts them: over one connection with many per segment, or
 /// over one connection per node with one per segment.

@@ -1,7 +1,7 @@
-import EventLoop
 import PhiAccrual
+import PhiEventLoop
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// How late a thread wakes up that only waits for its timer. On this machine and under this load, no thread can wake up
 /// more precisely.

@@ -1,9 +1,9 @@
-import EventLoop
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// How many heartbeats per second a detector receives, compared with a loop that only receives them.
 ///

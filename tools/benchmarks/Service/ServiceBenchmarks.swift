@@ -1,5 +1,5 @@
 import Foundation
-import ZeroMQ
+import PhiZeroMQ
 
 /// Measures a detector as a separate process. `tools/bench` runs it several times and prints tables.
 @main

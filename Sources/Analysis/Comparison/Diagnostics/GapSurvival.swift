@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// Distribution of the judged gaps of a trace, in mean intervals of their node.
 package struct GapSurvival: Sendable {

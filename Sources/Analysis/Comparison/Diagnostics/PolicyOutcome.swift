@@ -1,5 +1,5 @@
-import Evaluation
 import PhiAccrual
+import PhiEvaluation
 
 /// What a policy that you could deploy gives on a trace, after the warm-up of a comparison. Unlike the points of a `ParetoCurve`, it has the default
 /// bounds of its timeout.

@@ -1,6 +1,6 @@
-import CMath
-import Evaluation
 import PhiAccrual
+import PhiCMath
+import PhiEvaluation
 
 /// Diagnostics of one trace beyond its Pareto curves: how the detectors with a φ behave along the trace.
 ///

@@ -1,7 +1,7 @@
-import NetworkProfiles
 import PhiAccrual
-import Recordings
-import Traces
+import PhiNetworkProfiles
+import PhiRecordings
+import PhiTraces
 
 /// The contribution of one recording to a profile.
 package struct FittedTrace: Sendable {

@@ -1,5 +1,5 @@
-import CSodium
-import Platform
+import PhiCSodium
+import PhiPlatform
 
 /// A file that is read as raw bytes.
 package struct InputFile: ~Copyable {

@@ -1,6 +1,6 @@
-import CMath
-import NetworkProfiles
 import PhiAccrual
+import PhiCMath
+import PhiNetworkProfiles
 
 /// A profile fitted to several recordings of one kind of network, and its effect on new nodes.
 package struct ProfileFit: Sendable {

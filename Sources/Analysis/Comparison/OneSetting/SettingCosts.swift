@@ -1,5 +1,5 @@
-import NetworkProfiles
 import PhiAccrual
+import PhiNetworkProfiles
 
 /// What settings cost on one trace, in a form that can be averaged over unlike traces: timeouts are in intervals of their node.
 package struct SettingCosts: Sendable {

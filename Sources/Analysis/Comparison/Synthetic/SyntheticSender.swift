@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// One node of a synthetic family, and its link to the observer.
 struct SyntheticSender {

@@ -1,8 +1,8 @@
-import Evaluation
-import Gossip
 import HeapModule
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEvaluation
+import PhiGossip
+import PhiHeartbeatProtocol
 
 /// Agents that gossip in virtual time, some of them or all with the real detector.
 ///

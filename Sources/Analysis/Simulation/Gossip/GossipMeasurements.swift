@@ -1,6 +1,6 @@
-import Evaluation
-import Gossip
 import PhiAccrual
+import PhiEvaluation
+import PhiGossip
 
 /// What gossip costs and how well it detects, measured in simulated clusters.
 package struct GossipMeasurements {

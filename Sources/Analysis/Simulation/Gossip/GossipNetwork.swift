@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// How messages travel between simulated agents.
 package struct GossipNetwork: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import Evaluation
-import Gossip
 import PhiAccrual
+import PhiEvaluation
+import PhiGossip
 
 /// The real detector of one simulated agent, and what it said.
 package struct GossipObserver {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Names of nodes, numbered in order of first appearance.
 ///

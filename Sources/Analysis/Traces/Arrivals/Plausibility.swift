@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// Watches the arrivals of a file for results that cannot be meant.
 struct Plausibility {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Why a file cannot be read, or not beyond some point.
 struct Unreadable: Error, Hashable {
@@ -62,7 +62,7 @@ struct RawFile: ~Copyable {
 
     private static func read(_ descriptor: CInt, into buffer: UnsafeMutableRawBufferPointer) throws(Unreadable) -> Int {
         while true {
-            let count = Platform.read(descriptor, buffer.baseAddress, buffer.count)
+            let count = PhiPlatform.read(descriptor, buffer.baseAddress, buffer.count)
             if count >= 0 { return count }
             guard errno == EINTR else { throw .current("read") }
         }

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Bytes that are appended and read again: in memory while they are few, and then in a temporary file without a name.
 final class ScratchFile {

@@ -1,5 +1,5 @@
-import CZlib
-import Platform
+import PhiCZlib
+import PhiPlatform
 
 /// The bytes of a file, decompressed if the file is gzip.
 ///

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// Chooses the column of arrival times, and that of sending times: a time is what parses as one and advances.
 struct TimeChoice {

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// Reads the times of one column, or of several that have their parts, such as a date and a time of day.
 struct TimeColumn {

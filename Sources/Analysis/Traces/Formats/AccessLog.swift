@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// The log of a web server, in the common or the combined format of Apache and nginx. Each client is a node.
 ///

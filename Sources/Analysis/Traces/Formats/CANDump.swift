@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// Frames of a CAN bus, from `candump -l`, `-L`, or `-t`. Each identifier is a node.
 ///

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// The time with which a line begins: a written time or seconds since 1970, or either or any other number in brackets.
 struct LineStamp {

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// Lines that begin with a time, or that are all `key=value` pairs: logs, and the output of `mosquitto_sub` or `ts`.
 ///

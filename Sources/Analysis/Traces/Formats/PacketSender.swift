@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Who sent a captured packet. The addresses point into it.
 struct PacketSender {

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// The output of ping with a time on each line, from `ping -D`, `fping -D`, `ping --apple-time`, `ping | ts`, or a script.
 ///

@@ -1,5 +1,5 @@
-import CivilTime
-import PlainText
+import PhiCivilTime
+import PhiPlainText
 
 /// Splits a row of a table into cells, with quotes as in RFC 4180.
 ///

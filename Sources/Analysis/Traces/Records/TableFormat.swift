@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// A table as programs and spreadsheets write it. Its layout says where its rows begin; which columns matter is decided later.
 struct TableFormat: LineFormat {

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// Where the header and the rows of a table are, and what separates its cells.
 ///

@@ -1,4 +1,4 @@
-import Basics
+import PhiBasics
 
 /// A column that says whether a check succeeded. A failed check is no heartbeat.
 struct StatusColumn {

@@ -1,5 +1,5 @@
-import PlainText
-import Platform
+import PhiPlainText
+import PhiPlatform
 
 /// One line in UTF-8, without its end.
 struct Line {

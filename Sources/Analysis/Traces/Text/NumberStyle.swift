@@ -73,7 +73,7 @@ enum NumberStyle: CaseIterable {
 extension NumberStyle {
     /// A whole number in any style: `7`, `7.0`, `7,0`, or `1,500`.
     @inline(__always) static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
-        Traces.wholeNumber(text) ?? unusualWholeNumber(text)
+        PhiTraces.wholeNumber(text) ?? unusualWholeNumber(text)
     }
 
     /// Where two styles fit, the mark separates groups: `1,000` and `1.000` are a thousand.

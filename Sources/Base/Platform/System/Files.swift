@@ -1,7 +1,7 @@
-import PlainText
+import PhiPlainText
 
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// Raises the limit on open files to the maximum that the system allows. Each connection uses one. At the limit, libzmq

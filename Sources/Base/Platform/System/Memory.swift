@@ -1,5 +1,5 @@
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// The memory of this process.

@@ -1,5 +1,5 @@
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// Tells which of many files can be read or written: epoll on Linux, a kqueue on Apple's platforms.

@@ -1,5 +1,5 @@
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// Starts a program, which is looked up in PATH, as a process group leader. `input` is its standard input, and `output` takes its

@@ -1,4 +1,4 @@
-import CLinux
+import PhiCLinux
 
 /// A thread that was started. On some systems the identifier is a pointer, but any thread may use it.
 package struct SystemThread: @unchecked Sendable {

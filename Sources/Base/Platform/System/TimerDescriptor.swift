@@ -1,5 +1,5 @@
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// A file descriptor of the kernel that becomes readable at an instant of `SystemClock.monotonic`: a timerfd on Linux,

@@ -1,5 +1,5 @@
 #if os(Linux)
-    import CLinux
+    import PhiCLinux
 #endif
 
 /// A few file descriptors to wait for with poll(2), each in a slot. A negative one is skipped.

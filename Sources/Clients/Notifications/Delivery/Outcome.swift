@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 /// How a delivery ended. Its texts have no secret of the receiver.
 enum Outcome: Hashable, Sendable {

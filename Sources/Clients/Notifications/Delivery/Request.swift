@@ -1,6 +1,6 @@
-import Curl
-import DurableFiles
-import HeartbeatProtocol
+import PhiCurl
+import PhiDurableFiles
+import PhiHeartbeatProtocol
 
 /// The messages that a receiver gets in one attempt.
 struct Delivery: Hashable, Sendable {

@@ -1,9 +1,9 @@
-import ChildProcesses
-import Curl
-import DurableFiles
-import EventLoop
-import HeartbeatProtocol
-import Platform
+import PhiChildProcesses
+import PhiCurl
+import PhiDurableFiles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Carries out deliveries. Each blocks its caller until it has ended.
 final class Sender: Sendable {

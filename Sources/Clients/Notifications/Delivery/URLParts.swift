@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// What Phi needs to know of a URL. libcurl parses it again when it connects.
 package struct URLParts {

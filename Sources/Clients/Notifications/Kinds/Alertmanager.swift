@@ -1,5 +1,5 @@
-import DurableFiles
-import HeartbeatProtocol
+import PhiDurableFiles
+import PhiHeartbeatProtocol
 
 extension Receiver.Kind {
     package static let alertmanager = Self(Alertmanager())

@@ -1,6 +1,6 @@
-import Curl
-import HeartbeatProtocol
-import PlatformFoundation
+import PhiCurl
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 extension Receiver.Kind {
     package static let email = Self(Email())

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The name with which this machine greets a mail server. Many servers demand a full name (RFC 5321, section 4.1.4), and libcurl
 /// would send only its first part.

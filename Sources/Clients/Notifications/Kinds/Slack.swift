@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 extension Receiver.Kind {
     package static let slack = Self(Slack())

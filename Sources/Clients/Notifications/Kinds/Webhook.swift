@@ -1,6 +1,6 @@
-import CSodium
-import HeartbeatProtocol
-import PlatformFoundation
+import PhiCSodium
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 extension Receiver.Kind {
     package static let webhook = Self(Webhook())

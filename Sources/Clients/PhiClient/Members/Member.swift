@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// One life of a node. It can be a key in a dictionary, and stays equal when its labels change.
 public struct Member: Hashable, Sendable, CustomStringConvertible {

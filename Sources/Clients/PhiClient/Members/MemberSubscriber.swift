@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiZeroMQ
 
 /// Asks a detector for the changes of members, and turns to the next one if it fails. It belongs to one thread.
 package struct MemberSubscriber: ~Copyable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Turns the answers to `members` into joins and losses. Pure. `_core/membership.py` follows it, and has the same test vectors.
 ///

@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The living members of a fleet: who joins, and who is lost.
 ///

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The opinions of all detectors on one node at one level, and the verdict that they led to.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// One of several detectors that watch the same nodes.
 public struct VantagePoint: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// The verdicts on which enough detectors agree, each once.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PlatformFoundation
+import PhiPlatformFoundation
 
 /// JSON as this project writes it: keys are sorted, so that equal values give equal bytes.
 package enum WireJSON {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// An event with its number: what the event log keeps, the state store stores and restores, and subscribers receive.
 ///

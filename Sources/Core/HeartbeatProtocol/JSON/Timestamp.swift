@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// An instant of wall-clock time, to the nanosecond.
 public struct Timestamp: Hashable, Comparable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// The one notation for some groups, nodes, or values of a label: `web, db-*, !db-test`.
 ///

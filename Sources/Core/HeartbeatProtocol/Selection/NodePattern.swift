@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// A node's name with wildcards: `edge/edge-1`, `edge/*`, or `db-*` in any group. `*` stands for any text, `?` for one
 /// byte, and `[ab]` for one of the bytes in it; a backslash takes a character literally (fnmatch(3)).

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import OrderedCollections
 import PhiAccrual
-import Tuning
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.
 ///

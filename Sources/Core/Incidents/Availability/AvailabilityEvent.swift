@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// What availability needs of a published event. Times are Unix nanoseconds.
 package struct AvailabilityEvent: Hashable, Sendable {

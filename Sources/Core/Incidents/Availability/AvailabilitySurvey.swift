@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 extension AvailabilityBook {
     /// - Parameter defaultLevel: For a request without a level.

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The definition of availability: it sorts each instant of some nodes into one column.
 ///

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The incidents that ended, as the notices that said so.
 package struct PastIncidents: Sendable {

@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// Finds the domains that explain nodes which failed at about the same time.
 ///

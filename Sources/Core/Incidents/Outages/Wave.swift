@@ -1,5 +1,5 @@
-import CMath
 import PhiAccrual
+import PhiCMath
 
 /// The failures around one time. Those that share a domain by more than chance are one outage.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The threshold and the timeout of one node at one level.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The default detector. It fits one distribution to a node's gaps, computes φ from it, and suspects the node when φ reaches a threshold.
 ///

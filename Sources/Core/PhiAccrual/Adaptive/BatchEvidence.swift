@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Tells `Pace` whether the peak may lift the maximum timeout.
 ///

@@ -1,5 +1,5 @@
-import BinaryCoding
-import CMath
+import PhiBinaryCoding
+import PhiCMath
 
 /// Keeps the measured rate of mistakes near a budget, and finds out when the maximum timeout makes that impossible.
 ///

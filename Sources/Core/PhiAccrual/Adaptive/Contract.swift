@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The plain rules for a node's timeouts, which no learning overrides.
 ///

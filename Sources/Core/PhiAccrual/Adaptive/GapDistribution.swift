@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// The fitted distribution of a node's next gap. It gives φ, and every policy chooses its threshold on it.
 ///

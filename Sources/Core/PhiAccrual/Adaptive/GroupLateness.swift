@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// How late the heartbeats of all nodes in a group were. A new node starts with a copy of these counts, which fade like its own.
 package struct GroupLateness: Sendable {

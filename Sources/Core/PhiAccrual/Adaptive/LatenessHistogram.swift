@@ -1,5 +1,5 @@
-import BinaryCoding
-import CMath
+import PhiBinaryCoding
+import PhiCMath
 
 /// How long after the node's interval a heartbeat arrives, in units of `Pace.scale`. It is negative for an early heartbeat.
 typealias Lateness = Float

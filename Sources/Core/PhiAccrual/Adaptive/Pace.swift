@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// How far apart a node's heartbeats are at present: its interval, and its longest recent gap, which is called the peak.
 ///

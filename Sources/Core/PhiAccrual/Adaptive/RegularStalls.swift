@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The long gaps that keep their length and their distance, such as a garbage collection of 8 s once an hour.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// A length of time that the model estimates, such as an interval. It is accurate to about seven digits.
 ///

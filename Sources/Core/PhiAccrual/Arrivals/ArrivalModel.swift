@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// What one fresh heartbeat reveals about how a node's heartbeats arrive.
 package struct Arrival: Hashable, Sendable {

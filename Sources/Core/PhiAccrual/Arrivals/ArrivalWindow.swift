@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The most recent inter-arrival gaps of one node, with their exact sums.
 ///

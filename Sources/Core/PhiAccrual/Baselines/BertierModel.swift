@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The detector of Bertier, Marin and Sens: Chen's expected arrival, with the margin that TCP uses for its
 /// retransmissions.

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The detector of Chen, Toueg and Aguilera for unsynchronised clocks, NFD-E: a constant margin after the expected
 /// arrival.

@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// The one list of all detectors. Parsing, help, comparison, charts, benchmarks, and tests derive from it.
 ///

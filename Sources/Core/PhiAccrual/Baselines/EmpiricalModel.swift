@@ -1,5 +1,5 @@
-import BinaryCoding
-import CMath
+import PhiBinaryCoding
+import PhiCMath
 
 /// The detector of Satzger et al.: it assumes no distribution and uses the gaps in its window directly.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The accrual detector of Cassandra and of chitchat: gaps follow an exponential distribution, so φ counts mean gaps.
 ///

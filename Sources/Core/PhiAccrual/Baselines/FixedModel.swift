@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The detector that learns nothing: it suspects a node after a fixed silence.
 ///

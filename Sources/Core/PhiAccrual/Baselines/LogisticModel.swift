@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The accrual detector of Akka and Pekko, and of Hazelcast, which adopted it.
 ///

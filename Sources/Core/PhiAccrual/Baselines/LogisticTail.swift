@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// The upper tail of a logistic curve that approximates the normal distribution: φ as Akka computes it.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The rule that a sceptic would write instead of a failure detector: a multiple of the longest recent gap, within fixed bounds.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The last arrivals of one incarnation of a node, with their sequence numbers: the data of Chen's estimate.
 ///

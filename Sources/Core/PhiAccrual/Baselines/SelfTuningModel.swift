@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The self-tuning detector, SFD, of Xiong et al.: Chen's, with a margin that moves until a required quality is
 /// reached.

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The interval between a sender's heartbeats: Chen's η, Bertier's Δi.
 ///

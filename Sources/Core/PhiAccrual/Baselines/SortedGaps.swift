@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The most recent gaps of one node, sorted by length.
 ///

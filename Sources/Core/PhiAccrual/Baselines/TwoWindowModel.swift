@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The two-windows detector, 2W-FD: Chen's with a short and a long window. The later of the two expected arrivals
 /// counts.

@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// How much later than its arrival a heartbeat may be timestamped.
 ///

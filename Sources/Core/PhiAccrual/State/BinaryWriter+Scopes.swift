@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 // Stored tables of values by scope: the number of a group, or nil for all nodes.
 

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The stored form of a whole detector. A detector that is read from it gives the same events for the same inputs.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// How far the silence of a node had come when the node was persisted. It has lengths of time, since the next run has another clock.
 struct Countdown: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 // State that outlives the detector: checkpoints for replays, and nodes and groups for the next run of a service.
 

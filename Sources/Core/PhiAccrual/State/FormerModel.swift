@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Reads the adaptive model, its levels, and its groups in the layouts before `StateLayout.oneHistogram`.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The silence of a node in layouts up to 8, which stored deadlines. This type finds facts that give the same deadlines.
 struct FormerSilence {

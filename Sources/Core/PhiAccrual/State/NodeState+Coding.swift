@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 // Binary format of the state of one node.
 

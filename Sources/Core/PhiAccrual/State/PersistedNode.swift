@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Learned state of one node, as bytes that `Detector.restore` reads.
 package struct PersistedNode: Hashable, Sendable {

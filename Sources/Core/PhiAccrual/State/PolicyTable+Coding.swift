@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 // Stored names and policies, in the state of a detector and in operator changes.
 

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Restores one node from what an earlier run has published and persisted.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 extension RecoveryRule: BinaryCodable {
     package func write(to writer: inout BinaryWriter) {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// One node, as checkpoints and the state store have it.
 struct SavedNode<Model: ArrivalModel> {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Versions of the layout of a node's stored state, apart from its model's.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The clock of one node, as a checkpoint has it.
 struct StoredClock {

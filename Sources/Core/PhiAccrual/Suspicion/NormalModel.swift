@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The accrual detector of the original paper: gaps follow a normal distribution fitted to the most recent ones.
 ///

@@ -1,4 +1,4 @@
-import CMath
+import PhiCMath
 
 /// Natural logarithm of 10.
 let ln10 = 2.302585092994045684

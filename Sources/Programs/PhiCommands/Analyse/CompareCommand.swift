@@ -1,13 +1,13 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
-import ComparisonReport
-import Evaluation
-import HeartbeatProtocol
-import NetworkProfiles
 import PhiAccrual
-import Recordings
-import Traces
+import PhiCommandSupport
+import PhiComparison
+import PhiComparisonReport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiNetworkProfiles
+import PhiRecordings
+import PhiTraces
 
 struct CompareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import DetectorHTTP
-import DetectorService
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
+import PhiDetectorHTTP
+import PhiDetectorService
 import Synchronization
 
 struct DemoCommand: AsyncParsableCommand {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import PlatformFoundation
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// The temporary directory in which the demo records its detector.
 struct DemoFolder {

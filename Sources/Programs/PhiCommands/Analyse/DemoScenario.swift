@@ -1,16 +1,16 @@
 import ArgumentParser
-import ChildProcesses
-import CommandSupport
-import DetectorService
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiChildProcesses
 import PhiClient
-import Platform
-import PlatformFoundation
+import PhiCommandSupport
+import PhiDetectorService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiPlatformFoundation
+import PhiWatching
+import PhiZeroMQ
 import Synchronization
-import Watching
-import ZeroMQ
 
 /// The demo: nodes join, one is killed and restarted, a jittery one is tuned, and all leave.
 final class DemoScenario: Sendable {

@@ -1,14 +1,14 @@
-import ChildProcesses
-import DetectorService
-import Gossip
-import GossipService
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiChildProcesses
 import PhiConfiguration
-import Planning
-import Platform
-import PlatformFoundation
+import PhiDetectorService
+import PhiGossip
+import PhiGossipService
+import PhiHeartbeatProtocol
+import PhiPlanning
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// Measures the processor time of running detectors for `phi plan`, over loopback and for a few seconds each.
 ///

@@ -1,10 +1,10 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
-import HeartbeatProtocol
-import NetworkProfiles
 import PhiAccrual
-import Recordings
+import PhiCommandSupport
+import PhiComparison
+import PhiHeartbeatProtocol
+import PhiNetworkProfiles
+import PhiRecordings
 
 struct FitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
-import CommandSupport
-import Comparison
-import Recordings
+import PhiCommandSupport
+import PhiComparison
+import PhiRecordings
+import PhiTraces
 import Synchronization
-import Traces
 
 /// A recording to compare detectors on, not yet loaded into memory.
 enum RecordingSource: Sendable {

@@ -1,15 +1,15 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import HeartbeatPublisher
-import HeartbeatRelay
-import NetworkProfiles
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Planning
-import Recordings
-import Traces
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiHeartbeatRelay
+import PhiNetworkProfiles
+import PhiPlanning
+import PhiRecordings
+import PhiTraces
+import PhiZeroMQ
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

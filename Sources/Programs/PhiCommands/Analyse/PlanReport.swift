@@ -1,7 +1,7 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Planning
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlanning
 
 /// A plan as one JSON object, or as tables.
 struct PlanReport: Encodable {

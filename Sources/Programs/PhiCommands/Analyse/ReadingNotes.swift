@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
+import PhiCommandSupport
+import PhiTraces
 import Synchronization
-import Traces
 
 /// Prints what was left out of recordings and what is doubtful about traces, and keeps the summaries of traces for the report.
 /// Each note is printed once, even if a command reads a file twice.

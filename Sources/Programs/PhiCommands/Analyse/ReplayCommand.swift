@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
-import NetworkProfiles
 import PhiAccrual
-import Recordings
-import Traces
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiNetworkProfiles
+import PhiRecordings
+import PhiTraces
 
 struct ReplayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
-import ArrivalReport
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Traces
+import PhiArrivalReport
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiTraces
 
 /// The result of a replay: one JSON object, or a table.
 struct ReplayReport: Encodable {

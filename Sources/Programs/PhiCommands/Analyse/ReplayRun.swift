@@ -1,12 +1,12 @@
 import ArgumentParser
-import ArrivalReport
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Recordings
-import Traces
-import Watching
+import PhiArrivalReport
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiRecordings
+import PhiTraces
+import PhiWatching
 
 /// Carries out `phi replay` with the chosen model.
 struct ReplayRun: ModelVisitor {

@@ -1,12 +1,12 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiComparison
 import PhiConfiguration
-import PlainText
-import Simulation
-import Traces
+import PhiHeartbeatProtocol
+import PhiPlainText
+import PhiSimulation
+import PhiTraces
 
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import Gossip
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Simulation
+import PhiGossip
+import PhiSimulation
 
 struct SimulateGossipCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

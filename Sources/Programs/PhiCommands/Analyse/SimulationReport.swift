@@ -1,8 +1,8 @@
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Simulation
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiSimulation
 
 /// The results of several detectors in one simulation: one JSON object, or a table.
 struct SimulationReport: Encodable {

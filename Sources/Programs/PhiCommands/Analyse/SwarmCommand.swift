@@ -1,12 +1,12 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
-import LoadGenerator
 import PhiAccrual
-import PlainText
-import Platform
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiLoadGenerator
+import PhiPlainText
+import PhiPlatform
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 struct SwarmCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

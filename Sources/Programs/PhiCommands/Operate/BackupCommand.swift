@@ -1,13 +1,13 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Platform
-import PlatformFoundation
-import Roles
-import StateStore
-import ZeroMQ
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiPlatformFoundation
+import PhiRoles
+import PhiStateStore
+import PhiZeroMQ
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiWatching
 
 struct ExplainCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

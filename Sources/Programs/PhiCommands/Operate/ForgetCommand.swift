@@ -1,7 +1,7 @@
 import ArgumentParser
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 
 struct ForgetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

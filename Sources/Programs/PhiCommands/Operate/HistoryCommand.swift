@@ -1,10 +1,10 @@
 import ArgumentParser
-import CivilTime
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCivilTime
 import PhiClient
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiWatching
 
 struct HistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

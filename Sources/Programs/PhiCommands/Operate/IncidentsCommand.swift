@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiClient
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiWatching
 
 struct IncidentsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

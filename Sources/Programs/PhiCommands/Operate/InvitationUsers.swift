@@ -1,8 +1,8 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiRoles
+import PhiWatching
 
 /// Which nodes use each invitation, as the detector has last saved it.
 struct InvitationUsers {

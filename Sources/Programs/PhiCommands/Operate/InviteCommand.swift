@@ -1,12 +1,12 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
-import Invitations
 import PhiAccrual
-import Platform
-import Roles
-import Watching
-import ZeroMQ
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiInvitations
+import PhiPlatform
+import PhiRoles
+import PhiWatching
+import PhiZeroMQ
 
 struct InviteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

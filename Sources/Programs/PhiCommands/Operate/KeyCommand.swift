@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import Roles
-import ZeroMQ
+import PhiCommandSupport
+import PhiRoles
+import PhiZeroMQ
 
 struct KeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
-import PlatformFoundation
-import Roles
-import ZeroMQ
+import PhiPlatform
+import PhiPlatformFoundation
+import PhiRoles
+import PhiZeroMQ
 
 struct KeygenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,11 @@
 import ArgumentParser
-import CivilTime
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCivilTime
 import PhiClient
-import Platform
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiWatching
 
 struct PauseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

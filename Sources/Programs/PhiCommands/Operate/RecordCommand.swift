@@ -1,13 +1,13 @@
 import ArgumentParser
-import CommandSupport
-import DetectorService
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
-import Recordings
-import ZeroMQ
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiRecordings
+import PhiZeroMQ
 
 struct RecordCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

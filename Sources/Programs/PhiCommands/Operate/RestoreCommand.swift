@@ -1,10 +1,10 @@
 import ArgumentParser
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
-import StateStore
+import PhiCommandSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiRoles
+import PhiStateStore
 
 struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

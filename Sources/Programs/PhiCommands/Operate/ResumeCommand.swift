@@ -1,6 +1,6 @@
 import ArgumentParser
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 struct ResumeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 extension StatusAnswer {
     /// Whether a problem can keep the failure of one of these nodes from being found or reported.

@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Platform
-import Watching
-import ZeroMQ
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiWatching
+import PhiZeroMQ
 
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 struct TuneCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

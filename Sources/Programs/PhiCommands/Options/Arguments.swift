@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Traces
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiTraces
 
 extension Parsing {
     static func policy(_ text: String) throws -> Policy { try explained { try Policy(parsing: text) } }

@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import PhiCommandSupport
 import PhiConfiguration
 
 /// Options that name a cluster, and say how to reach its etcd.

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiClient
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// Options of the commands that read from one detector, or from several that watch the same nodes.
 struct DetectorOptions: ParsableArguments {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// The option of all commands that select events by their kind.
 struct KindOption: ParsableArguments {

@@ -1,7 +1,7 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// A node as a user names it: `edge/edge-1`, or only `edge-1` if no other group has such a node.
 enum NodeName: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// The options with which all commands select nodes.
 struct SelectionOptions: ParsableArguments {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CivilTime
-import CommandSupport
-import HeartbeatProtocol
+import PhiCivilTime
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// The time between the options `--since` and `--until`.
 struct Period {

@@ -1,10 +1,10 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
 import PhiAccrual
+import PhiCommandSupport
+import PhiComparison
 import PhiConfiguration
-import Platform
-import Probes
+import PhiPlatform
+import PhiProbes
 
 /// The options of `phi probe` that say what to probe.
 struct ProbeTargetOptions: ParsableArguments {

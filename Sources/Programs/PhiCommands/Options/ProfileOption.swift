@@ -1,8 +1,8 @@
 import ArgumentParser
-import Comparison
-import NetworkProfiles
 import PhiAccrual
-import PlainText
+import PhiComparison
+import PhiNetworkProfiles
+import PhiPlainText
 
 /// The value of `--profile`: a built-in profile, or a file from `phi fit`.
 enum ProfileOption: Hashable, Sendable {

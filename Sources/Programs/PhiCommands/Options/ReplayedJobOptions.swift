@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiEvaluation
+import PhiHeartbeatProtocol
 
 /// The options of `phi replay` for the trace of a job.
 struct ReplayedJobOptions: ParsableArguments {

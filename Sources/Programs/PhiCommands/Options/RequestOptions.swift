@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import ZeroMQ
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// Options of all commands that send a request to a running detector.
 struct RequestOptions: ParsableArguments {

@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
 import Logging
-import Platform
-import ReceivingService
-import Roles
+import PhiCommandSupport
+import PhiPlatform
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 import UnixSignals
-import ZeroMQ
 
 /// For the commands that receive heartbeats and have no configuration file.
 struct RolesOption: ParsableArguments {

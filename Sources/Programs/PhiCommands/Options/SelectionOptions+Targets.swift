@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 // How a selection becomes requests. Each item of a list gets its own request, so that a mistyped one is reported, and so that a later
 // command can undo one of them.

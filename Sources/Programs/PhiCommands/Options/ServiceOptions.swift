@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
-import NetworkProfiles
 import PhiAccrual
+import PhiCommandSupport
+import PhiComparison
 import PhiConfiguration
-import Platform
-import PlatformFoundation
+import PhiNetworkProfiles
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
 ///

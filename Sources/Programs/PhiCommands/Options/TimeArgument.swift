@@ -1,7 +1,7 @@
-import CivilTime
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiCivilTime
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// An instant as people type it: `6:00`, `2026-12-19 22:00`, any other `WrittenTime`, `yesterday 22:00`, or `2h` (ago).
 ///

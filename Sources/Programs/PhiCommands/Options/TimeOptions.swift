@@ -1,7 +1,7 @@
 import ArgumentParser
-import CivilTime
-import HeartbeatProtocol
-import Watching
+import PhiCivilTime
+import PhiHeartbeatProtocol
+import PhiWatching
 
 /// Options of all commands that print times.
 struct TimeOptions: ParsableArguments {

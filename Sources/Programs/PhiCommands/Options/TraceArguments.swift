@@ -1,8 +1,8 @@
 import ArgumentParser
-import CivilTime
-import CommandSupport
-import Recordings
-import Traces
+import PhiCivilTime
+import PhiCommandSupport
+import PhiRecordings
+import PhiTraces
 
 /// The options of all commands that read traces. Each overrides a guess.
 struct TraceArguments: ParsableArguments {

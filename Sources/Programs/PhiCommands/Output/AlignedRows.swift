@@ -1,4 +1,4 @@
-import CommandSupport
+import PhiCommandSupport
 
 /// The lines of a table whose rows have equally many cells.
 func aligned(_ rows: [[String]]) -> [String] {

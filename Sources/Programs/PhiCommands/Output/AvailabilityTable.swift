@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Watching
+import PhiHeartbeatProtocol
+import PhiWatching
 
 /// Availability for people: all selected nodes, each group, each node, and the last outages of a single node.
 struct AvailabilityTable {

@@ -1,8 +1,8 @@
-import CommandSupport
-import Comparison
-import ComparisonReport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiComparison
+import PhiComparisonReport
+import PhiHeartbeatProtocol
 
 /// The parts of a comparison, as text tables.
 enum ComparisonTables {

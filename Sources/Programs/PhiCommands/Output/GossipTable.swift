@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Simulation
+import PhiHeartbeatProtocol
+import PhiSimulation
 
 /// A table of `phi simulate-gossip`. Each row is a simulation of its own.
 enum GossipTable: String, CaseIterable, Sendable {

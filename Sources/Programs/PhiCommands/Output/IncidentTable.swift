@@ -1,7 +1,7 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiWatching
 
 /// Incidents for people.
 struct IncidentTable {

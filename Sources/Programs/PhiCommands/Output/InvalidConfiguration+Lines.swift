@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import PhiCommandSupport
 import PhiConfiguration
 
 extension InvalidConfiguration {

@@ -1,9 +1,9 @@
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 extension LogFormat {
     /// A logger that writes to standard error in this format.

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 
 /// What several detectors say about the same nodes, side by side.
 struct OpinionTable {

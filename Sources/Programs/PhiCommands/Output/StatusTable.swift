@@ -1,7 +1,7 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiWatching
 
 /// The answer of `phi status` for people: what needs attention first, one line per node, and totals per group.
 struct StatusTable {

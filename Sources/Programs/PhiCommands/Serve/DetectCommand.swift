@@ -1,14 +1,14 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
-import Prober
-import Probes
-import ReceivingService
-import Roles
-import Watching
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiProber
+import PhiProbes
+import PhiReceivingService
+import PhiRoles
+import PhiWatching
 
 struct DetectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

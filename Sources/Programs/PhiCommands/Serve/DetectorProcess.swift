@@ -1,15 +1,15 @@
-import CommandSupport
-import DetectorCluster
-import DetectorHTTP
-import DetectorService
-import DurableFiles
-import EventLoop
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
-import ReceivingService
-import Roles
+import PhiDetectorCluster
+import PhiDetectorHTTP
+import PhiDetectorService
+import PhiDurableFiles
+import PhiEventLoop
+import PhiPlatform
+import PhiReceivingService
+import PhiRoles
 import ServiceLifecycle
 import UnixSignals
 
@@ -136,7 +136,7 @@ extension ClusterLink {
         var common = effective.commonSettings
         // An invitation has one key for all detectors.
         if access.settings.listen != nil { common["security.key"] = [access.listenFingerprint ?? ""] }
-        settings.withLock { $0 = common.mapValues { String(DurableFiles.fingerprint($0).prefix(8)) } }
+        settings.withLock { $0 = common.mapValues { String(PhiDurableFiles.fingerprint($0).prefix(8)) } }
     }
 }
 

@@ -1,6 +1,6 @@
-import DurableFiles
 import PhiConfiguration
-import Platform
+import PhiDurableFiles
+import PhiPlatform
 
 /// The files that a configuration names and that a reload does not read again.
 struct FilesOfStart: Sendable {
@@ -26,6 +26,6 @@ struct FilesOfStart: Sendable {
     /// Nil for a pipe too, which can be read only once.
     private static func fingerprint(of path: String) -> String? {
         guard FileStatus(of: path)?.isRegular == true else { return nil }
-        return readText(of: path, size: 1 << 20).map { DurableFiles.fingerprint([$0]) }
+        return readText(of: path, size: 1 << 20).map { PhiDurableFiles.fingerprint([$0]) }
     }
 }

@@ -1,14 +1,14 @@
 import ArgumentParser
-import CommandSupport
-import Gossip
-import GossipService
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import ReceivingService
-import Roles
-import ZeroMQ
+import PhiGossip
+import PhiGossipService
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 
 struct GossipCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,15 +1,15 @@
 import ArgumentParser
-import CommandSupport
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
-import Prober
-import Probes
-import ReceivingService
+import PhiPlatform
+import PhiProber
+import PhiProbes
+import PhiReceivingService
+import PhiZeroMQ
 import ServiceLifecycle
 import UnixSignals
-import ZeroMQ
 
 struct ProbeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

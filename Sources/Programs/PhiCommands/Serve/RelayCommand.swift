@@ -1,13 +1,13 @@
 import ArgumentParser
-import CommandSupport
-import HeartbeatRelay
-import Invitations
 import Logging
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
+import PhiHeartbeatRelay
+import PhiInvitations
+import PhiPlatform
+import PhiZeroMQ
 import ServiceLifecycle
-import ZeroMQ
 
 struct RelayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

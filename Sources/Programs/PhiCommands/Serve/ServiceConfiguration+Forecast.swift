@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiConfiguration
-import Planning
+import PhiPlanning
 
 extension ServiceConfiguration {
     /// What the policies of all nodes mean for a new node with one heartbeat per second, in sentences. Empty for baseline

@@ -1,6 +1,6 @@
 import ArgumentParser
-import ChildProcesses
-import CommandSupport
+import PhiChildProcesses
+import PhiCommandSupport
 
 /// The process of a `JobGuard`.
 struct GuardJobCommand: ParsableCommand {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import DetectorCluster
-import EventLoop
 import PhiAccrual
-import Watching
+import PhiCommandSupport
+import PhiDetectorCluster
+import PhiEventLoop
+import PhiWatching
 
 struct LeadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
-import ChildProcesses
-import CommandSupport
-import DetectorCluster
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiChildProcesses
+import PhiCommandSupport
+import PhiDetectorCluster
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// Carries out what `Leadership` decides: prints the leaders, and starts and stops the job.
 struct LeadRun {

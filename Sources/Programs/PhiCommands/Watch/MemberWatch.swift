@@ -1,8 +1,8 @@
-import CommandSupport
-import EventLoop
 import PhiAccrual
 import PhiClient
-import Watching
+import PhiCommandSupport
+import PhiEventLoop
+import PhiWatching
 
 /// `phi watch --members`: prints who joins and who is lost.
 struct MemberWatch: Sendable {

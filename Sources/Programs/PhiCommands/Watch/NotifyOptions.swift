@@ -1,10 +1,10 @@
 import ArgumentParser
-import CommandSupport
-import Comparison
-import Notifications
 import PhiAccrual
+import PhiCommandSupport
+import PhiComparison
 import PhiConfiguration
-import Platform
+import PhiNotifications
+import PhiPlatform
 
 /// The options of `phi watch` that make it send incidents to receivers.
 struct NotifyOptions: ParsableArguments {

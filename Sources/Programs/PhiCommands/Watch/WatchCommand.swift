@@ -1,16 +1,16 @@
 import ArgumentParser
-import ChildProcesses
-import CommandSupport
-import DetectorCluster
-import Evaluation
-import EventHooks
-import HeartbeatProtocol
 import PhiAccrual
+import PhiChildProcesses
 import PhiClient
+import PhiCommandSupport
 import PhiConfiguration
+import PhiDetectorCluster
+import PhiEvaluation
+import PhiEventHooks
+import PhiHeartbeatProtocol
+import PhiWatching
+import PhiZeroMQ
 import Synchronization
-import Watching
-import ZeroMQ
 
 struct WatchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,13 +1,13 @@
-import CommandSupport
-import DurableFiles
-import EventLoop
-import HeartbeatProtocol
-import Notifications
 import PhiAccrual
+import PhiCommandSupport
 import PhiConfiguration
-import Platform
+import PhiDurableFiles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiNotifications
+import PhiPlatform
+import PhiWatching
 import UnixSignals
-import Watching
 
 /// `phi watch --notify`: finds incidents in a feed, and keeps receivers up to date with them.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 
 /// An event of a cluster's feed.
 package struct ClusterEvent: Sendable {

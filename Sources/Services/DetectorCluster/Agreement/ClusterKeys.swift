@@ -1,5 +1,5 @@
-import DetectorService
 import PhiAccrual
+import PhiDetectorService
 
 /// The keys of one cluster in etcd. `docs/reference/cluster.md` describes their values.
 struct ClusterKeys: Sendable {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 
 // The keys of one node: this detector's opinion, the verdicts with their events, and presence.
 

@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// One detector's part in the votes: what it watches, and what it writes. Pure: it is given its detector's events, the changes in etcd, and the time.
 ///

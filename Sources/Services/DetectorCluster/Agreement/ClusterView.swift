@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// A detector's copy of the keys of its cluster, as they were at one revision.
 struct ClusterView: Sendable {

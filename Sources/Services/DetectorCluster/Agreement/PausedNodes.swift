@@ -1,5 +1,5 @@
-import DetectorService
 import PhiAccrual
+import PhiDetectorService
 
 /// Whether paused nodes are still heard. A pause freezes their verdicts, and presence must not wait for its end.
 struct PausedNodes: Sendable {

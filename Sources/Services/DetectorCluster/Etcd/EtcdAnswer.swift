@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import PlatformFoundation
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 /// An answer of etcd's JSON gateway, with the fields of all requests that Phi makes.
 struct EtcdAnswer: Decodable {

@@ -1,9 +1,9 @@
-import Curl
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import Platform
+import PhiCurl
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Uses etcd through its JSON gateway, one member at a time. It belongs to one thread, and each request but a login blocks that for at most two seconds.
 final class EtcdClient: ClusterStore {

@@ -1,4 +1,4 @@
-import PlatformFoundation
+import PhiPlatformFoundation
 
 /// Keys from `start` up to, and without, `end`, in the order of their bytes.
 struct KeyRange: Hashable, Sendable {

@@ -1,8 +1,8 @@
-import DetectorService
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
 
 /// Passes the changes of a `FleetTable`, and the troubles of the cluster, on to the detector's incidents and history. Pure.
 struct ClusterIncidents: Sendable {

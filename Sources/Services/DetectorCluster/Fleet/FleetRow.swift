@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// All that a detector of a cluster knows about the verdicts on one node.
 struct FleetRow: Sendable {

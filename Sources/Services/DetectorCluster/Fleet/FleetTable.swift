@@ -1,7 +1,7 @@
-import DetectorService
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// Decides which verdict a detector of a cluster shows and alerts for. Pure.
 ///

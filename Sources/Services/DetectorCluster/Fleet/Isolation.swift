@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// How far a detector can trust its own verdicts while it has no cluster. Pure.
 ///

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What this detector's own events have said about a node.
 struct LocalNode: Sendable {

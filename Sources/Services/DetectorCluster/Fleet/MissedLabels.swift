@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// Finds the nodes whose new labels only the other detectors have heard. Pure.
 struct MissedLabels: Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The restarts that this detector has seen, and that its cluster has not confirmed yet. Pure.
 ///

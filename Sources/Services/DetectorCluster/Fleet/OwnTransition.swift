@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// One of this detector's transitions. A vote needs only a few of its fields, so the whole message is kept packed.
 struct OwnTransition: Sendable {

@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// Finds the pauses of the nodes that a `FleetTable` shows as suspected. Pure.
 ///

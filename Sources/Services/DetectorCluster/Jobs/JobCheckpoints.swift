@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// Replaces the pings of a job in etcd by the state that they have led to, now and then. Pure.
 ///

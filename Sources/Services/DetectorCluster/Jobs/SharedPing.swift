@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// A ping on its way through etcd, from the detector that received it to those that watch its node.
 struct SharedPing: Codable, Hashable, Sendable {

@@ -1,8 +1,8 @@
-import DetectorService
-import HeartbeatProtocol
-import Incidents
 import Logging
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// What a step of a `ClusterPart` asks for. Store its memory first, and then carry the effects out in this order.
 struct ClusterEffects: Sendable {

@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// One detector's part in its cluster. It takes inputs and the time, and returns effects. Pure.
 ///

@@ -1,5 +1,5 @@
-import DetectorService
 import PhiAccrual
+import PhiDetectorService
 
 /// What a `ClusterPart` has ordered from etcd, and who waits for that. Pure.
 struct EtcdContact: Sendable {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What a `ClusterPart` asks its `ClusterSession` to do.
 enum EtcdOrder: Sendable {

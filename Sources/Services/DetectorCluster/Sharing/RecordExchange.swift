@@ -1,6 +1,6 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
+import PhiDetectorService
+import PhiHeartbeatProtocol
 
 /// Passes what operators have said between a detector and etcd. Pure.
 ///

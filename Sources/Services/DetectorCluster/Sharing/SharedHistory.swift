@@ -1,8 +1,8 @@
 import DequeModule
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
-import PlatformFoundation
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 /// What a detector that was away or is new needs beside the verdicts, to show the same past as the others. Pure.
 ///

@@ -1,7 +1,7 @@
-import DetectorService
-import HeartbeatProtocol
 import PhiAccrual
-import PlatformFoundation
+import PhiDetectorService
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 // The keys and values of shared records. `docs/reference/cluster.md` describes them.
 

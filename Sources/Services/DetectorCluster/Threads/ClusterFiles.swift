@@ -1,9 +1,9 @@
-import DurableFiles
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
+import PhiDurableFiles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// Keeps a `ClusterMemory` in the state folder.
 struct ClusterFiles {

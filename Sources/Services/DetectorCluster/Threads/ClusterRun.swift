@@ -1,10 +1,10 @@
-import DetectorService
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
+import PhiDetectorService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
 
 /// The thread that runs a `ClusterPart`: it brings the inputs, and carries out the effects. It never waits for etcd.
 struct ClusterRun: ~Copyable {

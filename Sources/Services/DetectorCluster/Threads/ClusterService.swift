@@ -1,9 +1,9 @@
-import DetectorService
-import EventLoop
-import HeartbeatProtocol
 import Logging
 import PhiConfiguration
-import ReceivingService
+import PhiDetectorService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
 import ServiceLifecycle
 
 /// Makes a detector a member of a cluster on etcd. It has its own threads, and no thread of the detector ever waits for them.

@@ -1,5 +1,5 @@
-import EventLoop
 import PhiConfiguration
+import PhiEventLoop
 
 /// The thread that runs a `ClusterSession`. It is the only one of a detector that waits for etcd.
 struct EtcdRun: Sendable {

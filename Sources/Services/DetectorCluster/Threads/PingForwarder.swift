@@ -1,7 +1,7 @@
-import DetectorService
 import HeartbeatPublisher
 import PhiAccrual
-import ReceivingService
+import PhiDetectorService
+import PhiReceivingService
 
 /// Sends the pings that etcd does not take to the other detectors, as a job would by ZeroMQ. They would otherwise miss these runs.
 ///

@@ -1,9 +1,9 @@
-import DetectorService
-import DurableFiles
-import EventLoop
 import PhiAccrual
 import PhiConfiguration
-import Roles
+import PhiDetectorService
+import PhiDurableFiles
+import PhiEventLoop
+import PhiRoles
 
 /// Keeps the invitations, tokens, and secrets for pings in a detector's role files the same as those in etcd. So they can be added,
 /// used, and removed at any detector.
@@ -108,7 +108,7 @@ struct SharedAccess {
                 if case .secret(_, let line)? = view.record(.secret(id: id)) { remote[id] = line }
             }
             failureOfSecrets = nil
-            func mark(_ id: String, _ line: String) -> String { "\(id) \(DurableFiles.fingerprint([line]))" }
+            func mark(_ id: String, _ line: String) -> String { "\(id) \(PhiDurableFiles.fingerprint([line]))" }
             var adopted: [String: String] = [:]
             for id in Set(local.keys).union(remote.keys) {
                 // A removed line stays in etcd as an empty one, so that an old copy of the file does not bring it back.

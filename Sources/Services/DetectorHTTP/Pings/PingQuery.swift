@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PhiHeartbeatProtocol
 
 /// The parameters of a ping. One that is wrong is left out and noted, because it must not cost the run.
 struct PingQuery {

@@ -1,12 +1,12 @@
-import DetectorService
-import EventLoop
 import HTTPTypes
-import HeartbeatProtocol
 import HummingbirdCore
 import NIOCore
 import PhiAccrual
-import ReceivingService
-import Roles
+import PhiDetectorService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
 
 /// Admits pings, passes them to the detector, and answers as the service does whose form the URL has. No path reaches a log.
 struct PingRoutes: Sendable {

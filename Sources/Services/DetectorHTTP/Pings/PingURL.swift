@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// A URL that takes pings, in Phi's own form or in that of another service. `docs/reference/pings.md` describes them.
 struct PingURL: Sendable {

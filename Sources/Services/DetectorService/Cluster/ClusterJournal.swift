@@ -1,10 +1,10 @@
-import DurableFiles
-import HeartbeatProtocol
-import Incidents
 import Logging
 import PhiAccrual
 import PhiConfiguration
-import StateStore
+import PhiDurableFiles
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiStateStore
 
 /// What a detector's part in its cluster tells the `ClusterJournal`.
 package enum JournalInput: Sendable {

@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
 import Synchronization
 
 /// Connects the threads of a detector with the thread that runs its part in a cluster. Neither side waits for the other.

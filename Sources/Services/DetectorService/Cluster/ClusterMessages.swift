@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
 
 // What a detector and its part in a cluster tell each other. Each direction is one queue, so messages keep their order.
 

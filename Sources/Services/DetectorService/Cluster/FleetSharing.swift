@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// What the fleet of a cluster's detector has to tell the others, and what it knows of their nodes.
 struct FleetSharing {

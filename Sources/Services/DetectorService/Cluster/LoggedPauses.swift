@@ -1,6 +1,6 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// Each detector that watches a node announces its pauses, and one that was away does so late. This picks the first of those notices.
 struct LoggedPauses: Sendable {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// A snapshot of the verdicts that a detector of a cluster shows, for the answers of the detector loop.
 package struct ShownFleet: Sendable {

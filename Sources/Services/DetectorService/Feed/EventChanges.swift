@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// Finds what events change in the state store, besides its log.
 struct EventChanges {

@@ -1,6 +1,6 @@
 import DequeModule
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What waits for the event publisher. Verdicts go first, since people and programs act on them, and a reply goes after everything
 /// that came before it.

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// Some events of the log, in order.
 package struct EventPage: Sendable {

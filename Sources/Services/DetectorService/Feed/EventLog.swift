@@ -1,7 +1,7 @@
 import DequeModule
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// The numbered events of one epoch, and the state that follows from them.
 ///

@@ -1,13 +1,13 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import Logging
 import PhiAccrual
-import Platform
-import ReceivingService
-import Roles
-import StateStore
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiPlatform
+import PhiReceivingService
+import PhiRoles
+import PhiStateStore
+import PhiZeroMQ
 
 /// The thread that numbers, persists, and publishes events, and answers requests.
 ///

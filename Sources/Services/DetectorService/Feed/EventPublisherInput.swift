@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import StateStore
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiStateStore
 
 /// Events of the detector, in order.
 struct DetectorEvents: Sendable {

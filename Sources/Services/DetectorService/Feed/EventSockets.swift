@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import Roles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The sockets for events (XPUB) and requests (ROUTER).
 struct EventSockets: ~Copyable {

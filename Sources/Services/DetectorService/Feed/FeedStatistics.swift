@@ -1,7 +1,7 @@
 import DequeModule
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEvaluation
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// What the event publisher counted since the service started, and its present condition.

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The kinds of notices that could flood the feed.
 struct FoldedNotices {

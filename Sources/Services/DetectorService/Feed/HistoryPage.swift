@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// One page of the answer to `history`: the events of the request, with the bytes that were published.
 struct HistoryPage {

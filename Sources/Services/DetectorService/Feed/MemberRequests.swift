@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// Answers the requests `members` from an event log. A request without news waits for some, at most until the next beacon.
 ///

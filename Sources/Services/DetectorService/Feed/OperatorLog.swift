@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Writes what operators look for at night to the log: suspicions and their ends, holds, restarts, and changes by operators.
 /// First heartbeats are for debugging.

@@ -1,5 +1,5 @@
 import DequeModule
-import ZeroMQ
+import PhiZeroMQ
 
 /// Replies that wait until their clients have read earlier ones, in order for each client.
 struct WaitingReplies {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// The requests `wait` that have no answer yet.
 ///

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import Roles
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
+import PhiZeroMQ
 
 /// Keeps subscribers to the topics of their keys.
 struct WatcherGate {

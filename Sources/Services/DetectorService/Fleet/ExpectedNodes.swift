@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Nodes that should be heard: those of the configuration that are in the detector's shards.
 struct ExpectedNodes {

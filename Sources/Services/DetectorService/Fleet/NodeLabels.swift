@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import PlatformFoundation
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 /// The labels that nodes announced, for their events and for requests. Only nodes with labels take memory.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PhiHeartbeatProtocol
 
 // The pings of jobs, from any source.
 

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The service's detector, with what applies to its nodes by name: labels, planned absences, and expectations.
 ///

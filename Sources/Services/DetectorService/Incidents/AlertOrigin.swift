@@ -1,5 +1,5 @@
-import Notifications
 import PhiConfiguration
+import PhiNotifications
 import Synchronization
 
 /// Says which installation a detector's alerts come from.

@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTuning
 import Synchronization
-import Tuning
 
 /// What the event publisher passes to `AvailabilityLoop`. It never waits for that thread, and single events do not wake it.
 final class AvailabilityLink: Sendable {

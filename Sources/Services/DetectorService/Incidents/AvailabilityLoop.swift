@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
 import PhiConfiguration
-import Platform
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiPlatform
+import PhiZeroMQ
 
 /// The thread that keeps the `AvailabilityBook`, and answers requests about the past from it. It has a low priority, and no other
 /// thread waits for it. Requests wait until it has read the history.

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
-import ReceivingService
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
+import PhiReceivingService
 
 /// Connects the `IncidentLoop` of a detector with the other threads of its service.
 struct DetectorIncidentHost: IncidentHost {

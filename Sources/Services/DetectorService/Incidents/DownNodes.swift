@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// The nodes that incidents call down, for the detector loop. So the page, `forget`, and `pause` mean the same nodes as the alerts.

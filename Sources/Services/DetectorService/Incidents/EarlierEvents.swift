@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiStateStore
 
 /// The events from before the present run: those of the history, and those of the event log as it was restored.
 struct EarlierEvents: Sendable {

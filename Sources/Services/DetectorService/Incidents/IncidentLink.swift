@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
-import Notifications
 import PhiAccrual
-import ReceivingService
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
+import PhiReceivingService
 import Synchronization
 
 /// What the other threads of a service exchange with `IncidentLoop`. None of them waits for it.

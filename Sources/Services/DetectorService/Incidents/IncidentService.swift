@@ -1,13 +1,13 @@
-import DurableFiles
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import Logging
-import Notifications
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
-import ZeroMQ
+import PhiDurableFiles
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiNotifications
+import PhiReceivingService
+import PhiZeroMQ
 
 /// Starts, reloads, and stops what turns published verdicts into incidents, notifications, and availability.
 struct IncidentService: Sendable {

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiStateStore
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.

@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// Receives frames from the heartbeat sockets in batches, checks them and their senders, and follows the connections of nodes.
 struct HeartbeatIntake: ~Copyable {

@@ -1,9 +1,9 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// The SUB sockets that receive heartbeats: one for nodes that connect to the service, one for nodes that it connects
 /// to.

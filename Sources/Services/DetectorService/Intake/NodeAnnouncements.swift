@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The nodes' last announcements: the tails of their long frames, which are parsed only when they change.
 struct NodeAnnouncements {

@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// What became of a ping.
 package enum PingOutcome: Hashable, Sendable {

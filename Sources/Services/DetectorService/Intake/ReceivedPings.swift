@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Puts the frames of jobs together to pings, and keeps them until their batch is applied.
 ///

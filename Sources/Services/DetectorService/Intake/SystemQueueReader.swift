@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Asks the system what waits in the queue of a connection. Tests replace it, since they cannot hold up the thread of libzmq.
 struct SystemQueueReader: Sendable {

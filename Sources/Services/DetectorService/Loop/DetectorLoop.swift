@@ -1,8 +1,8 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiZeroMQ
 
 /// The thread that owns the heartbeat sockets and the detector.
 ///

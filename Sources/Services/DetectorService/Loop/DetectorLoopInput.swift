@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// A message to the detector loop.
 enum DetectorLoopInput: Sendable {

@@ -1,8 +1,8 @@
-import EventLoop
 import PhiAccrual
 import PhiConfiguration
-import ReceivingService
-import ZeroMQ
+import PhiEventLoop
+import PhiReceivingService
+import PhiZeroMQ
 
 /// Binds the heartbeat sockets and starts their thread, for any model.
 struct DetectorLoopStart: ModelVisitor {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// What the detector loop does for incidents from time to time: it forgets replaced nodes, and reports unknown runs.
 struct IncidentChores {

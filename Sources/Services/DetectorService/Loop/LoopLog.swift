@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import ReceivingService
+import PhiHeartbeatProtocol
+import PhiReceivingService
 
 /// What the detector loop logs about itself and its policies, at a limited rate.
 struct LoopLog {

@@ -1,6 +1,6 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
 import Synchronization
 
 /// What the detector loop last reported about itself, for the beacons.

@@ -1,7 +1,7 @@
-import DurableFiles
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiDurableFiles
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// One line of a `PausePlan`.
 struct PauseEntry: Sendable {

@@ -1,8 +1,8 @@
 import DequeModule
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// All pauses that operators have requested or maintenance windows have begun. It says which pause a node must have.
 ///

@@ -1,11 +1,11 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import PlatformFoundation
-import ReceivingService
-import Roles
-import StateStore
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiPlatformFoundation
+import PhiReceivingService
+import PhiRoles
+import PhiStateStore
 import Synchronization
 
 /// Makes a backup of the state folder on another thread, and hands it out in parts. There is one at a time.

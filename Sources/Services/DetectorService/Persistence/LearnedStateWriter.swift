@@ -1,6 +1,6 @@
-import EventLoop
 import PhiAccrual
-import StateStore
+import PhiEventLoop
+import PhiStateStore
 
 /// Encodes learned state as its schedule says, and sends it to the state store.
 struct LearnedStateWriter {

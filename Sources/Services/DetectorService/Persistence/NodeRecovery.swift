@@ -1,9 +1,9 @@
-import BinaryCoding
-import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiBinaryCoding
 import PhiConfiguration
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// Restores an earlier run's nodes into the detector of the next run.
 ///

@@ -1,11 +1,11 @@
-import EventLoop
-import HeartbeatProtocol
-import Incidents
 import Logging
 import PhiAccrual
 import PhiConfiguration
-import StateStore
-import ZeroMQ
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiStateStore
+import PhiZeroMQ
 
 /// What the service finds when it starts: the state store and its contents, or nothing.
 struct RecoveredState {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 import Synchronization
 
 /// The state store of a service through losses and recoveries. One thread reopens it, and another one resumes it.

@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import StateStore
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiStateStore
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The event publisher's access to the state store, and the thread that writes to its tables.
 ///

@@ -1,8 +1,8 @@
-import BinaryCoding
-import HeartbeatProtocol
 import PhiAccrual
+import PhiBinaryCoding
 import PhiConfiguration
-import Recordings
+import PhiHeartbeatProtocol
+import PhiRecordings
 
 /// Where the service records, and how its recordings name their writer.
 struct RecordingSession: Sendable {

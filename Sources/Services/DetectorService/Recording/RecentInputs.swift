@@ -1,5 +1,5 @@
 import PhiAccrual
-import Recordings
+import PhiRecordings
 
 /// The detector's inputs of the last minutes, and its state before them.
 ///

@@ -1,9 +1,9 @@
-import EventLoop
 import PhiAccrual
 import PhiConfiguration
-import Recordings
+import PhiEventLoop
+import PhiRecordings
+import PhiZeroMQ
 import Synchronization
-import ZeroMQ
 
 /// The thread that writes the detector's inputs to files: a slow disk must not delay heartbeats.
 final class Recorder: Sendable {

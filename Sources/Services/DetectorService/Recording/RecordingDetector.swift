@@ -1,6 +1,6 @@
-import Evaluation
 import PhiAccrual
-import Recordings
+import PhiEvaluation
+import PhiRecordings
 
 /// The service's detector. Records all inputs, so that they can be applied again.
 struct RecordingDetector<Model: ArrivalModel> {

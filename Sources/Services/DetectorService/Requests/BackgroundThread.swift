@@ -1,6 +1,6 @@
-import EventLoop
-import HeartbeatProtocol
-import Platform
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
 import Synchronization
 
 /// Runs one long job at a time, such as a replay, which must block neither a thread of the service nor one of Swift's pool.

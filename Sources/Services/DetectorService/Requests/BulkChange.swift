@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// A request that changes all nodes of a selection.
 struct BulkChange: Sendable {

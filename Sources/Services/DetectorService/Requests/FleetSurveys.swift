@@ -1,6 +1,6 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {

@@ -1,7 +1,7 @@
-import Evaluation
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEvaluation
+import PhiEventLoop
+import PhiHeartbeatProtocol
 
 /// A node with its last arrivals.
 package struct NodeArrivals: Sendable {

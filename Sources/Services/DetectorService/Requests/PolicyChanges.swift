@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiHeartbeatProtocol
+import PhiTuning
 
 // What operators may change in policies.
 

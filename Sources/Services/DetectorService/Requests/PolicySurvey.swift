@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// A request whose answer depends on the timeouts of all nodes.
 struct PolicySurvey: Sendable {

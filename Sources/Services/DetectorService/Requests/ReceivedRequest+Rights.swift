@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
-import Roles
+import PhiHeartbeatProtocol
+import PhiReceivingService
+import PhiRoles
 
 extension ReceivedRequest {
     /// The request to carry out. With keys, a change is recorded before it is made.

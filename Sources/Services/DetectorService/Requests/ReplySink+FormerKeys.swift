@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 extension ReplySink {
     /// A sink that adds the keys of version 0.1.0 to the answer to this request. Only the control socket has clients that old.

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
-import Roles
+import PhiHeartbeatProtocol
+import PhiRoles
 
 /// Where the one reply to a request goes. The transport that received the request makes it; nothing else knows how the
 /// client is reached.

@@ -1,9 +1,9 @@
 import DequeModule
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import Tuning
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// Answers the requests that need the detector, in the time that heartbeats and deadlines leave.
 ///

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PhiHeartbeatProtocol
 
 /// What a request on the control socket says even if it is invalid: its id, and which of its fields have no effect.
 ///

@@ -1,7 +1,7 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// Collects the present timeouts of nodes for `suggest` and `what-if`. Other threads do the rest, so neither delays a verdict.
 struct TuningSurvey: FleetSurvey {

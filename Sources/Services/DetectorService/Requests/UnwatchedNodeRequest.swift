@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
+import PhiHeartbeatProtocol
+import PhiReceivingService
 
 /// A request about one node that the detector may not watch, although the node still counts as down.
 struct UnwatchedNodeRequest {

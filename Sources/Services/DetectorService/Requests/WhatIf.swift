@@ -1,7 +1,7 @@
-import Evaluation
-import HeartbeatProtocol
 import PhiAccrual
-import Tuning
+import PhiEvaluation
+import PhiHeartbeatProtocol
+import PhiTuning
 
 /// Applies the recent inputs twice: under the present policies, and with another policy among them. If policies were
 /// tuned in that time, neither run repeats the decisions made then.

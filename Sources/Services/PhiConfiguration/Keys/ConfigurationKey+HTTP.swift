@@ -1,5 +1,5 @@
 import PhiAccrual
-import Roles
+import PhiRoles
 
 extension ConfigurationKey {
     static let http = ConfigurationKey(

@@ -1,5 +1,5 @@
-import Incidents
 import PhiAccrual
+import PhiIncidents
 
 extension ConfigurationKey {
     static let incidents = ConfigurationKey(

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 extension ConfigurationKey {
     static let maintenance = ConfigurationKey(

@@ -1,8 +1,8 @@
-import Invitations
 import PhiAccrual
-import Platform
-import Roles
-import ZeroMQ
+import PhiInvitations
+import PhiPlatform
+import PhiRoles
+import PhiZeroMQ
 
 extension ConfigurationKey {
     static let security = ConfigurationKey(

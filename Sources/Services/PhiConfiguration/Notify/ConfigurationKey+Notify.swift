@@ -1,5 +1,5 @@
-import Notifications
 import PhiAccrual
+import PhiNotifications
 
 extension ConfigurationKey {
     static let notify = ConfigurationKey(

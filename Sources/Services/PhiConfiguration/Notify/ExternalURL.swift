@@ -1,5 +1,5 @@
-import Notifications
-import Platform
+import PhiNotifications
+import PhiPlatform
 
 /// The URL under which people reach the live page. Messages link to it.
 package enum ExternalURL: Hashable, Sendable, CustomStringConvertible {

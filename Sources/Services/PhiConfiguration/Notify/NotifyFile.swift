@@ -1,5 +1,5 @@
-import Incidents
-import Notifications
+import PhiIncidents
+import PhiNotifications
 
 /// What `phi watch --notify` uses of a configuration file. The file may be that of a detector.
 package struct NotifyFile: Hashable, Sendable {

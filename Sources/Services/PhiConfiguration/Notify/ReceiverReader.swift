@@ -1,6 +1,6 @@
-import Notifications
 import PhiAccrual
-import Platform
+import PhiNotifications
+import PhiPlatform
 
 /// Reads the value of `notify`, with the files that it names. Each kind of receiver lists its own options.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Probes
+import PhiProbes
 
 /// Finds the probes that kubelet would run in the objects of a manifest. It skips what Phi cannot use, with a warning.
 struct ManifestReader {

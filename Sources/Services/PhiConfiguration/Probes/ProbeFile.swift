@@ -1,6 +1,6 @@
 import PhiAccrual
-import PlainText
-import Probes
+import PhiPlainText
+import PhiProbes
 
 /// What a prober does, as people write it: a list of targets, a manifest of Kubernetes, or URLs.
 package struct ProbeFile: Sendable {

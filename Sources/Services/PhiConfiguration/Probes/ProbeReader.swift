@@ -1,5 +1,5 @@
 import PhiAccrual
-import Probes
+import PhiProbes
 
 /// Reads probes in the syntax of Kubernetes, where a key without a value is the same as none. It goes on after a mistake.
 struct ProbeReader {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Probes
+import PhiProbes
 
 /// Reads Phi's own file of targets. It goes on after a mistake, so that one run shows all of them.
 struct TargetReader {

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
 // Keys and variables under their names of version 0.1.0.
 

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import PlatformFoundation
+import PhiHeartbeatProtocol
+import PhiPlatformFoundation
 
 // The schedules and limits of jobs, for groups and single nodes.
 

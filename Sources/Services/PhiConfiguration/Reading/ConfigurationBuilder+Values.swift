@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 // Parsing of single values. An invalid value is reported with what was expected, and changes nothing.
 

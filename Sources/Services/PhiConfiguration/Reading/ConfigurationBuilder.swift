@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import ZeroMQ
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 
 /// Combines the sources parsed so far. A later source overrides earlier ones key by key; expected nodes add up.
 struct ConfigurationBuilder {

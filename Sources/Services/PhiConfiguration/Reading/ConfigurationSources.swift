@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import PlainText
+import PhiHeartbeatProtocol
+import PhiPlainText
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.
 package struct ConfigurationSources: Sendable {

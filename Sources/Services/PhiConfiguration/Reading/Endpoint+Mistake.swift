@@ -1,5 +1,5 @@
 import PhiAccrual
-import ZeroMQ
+import PhiZeroMQ
 
 extension Endpoint {
     private static let transports = networkTransports + ["ipc"]

@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// Where a setting was written.
 package enum SourceLocation: Hashable, Sendable, CustomStringConvertible {

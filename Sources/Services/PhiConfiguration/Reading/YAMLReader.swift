@@ -1,6 +1,6 @@
-internal import CYaml
 import PhiAccrual
-import Platform
+internal import PhiCYaml
+import PhiPlatform
 
 /// Builds values from the events of libyaml. Scalars stay text: a number is parsed only where a number is expected.
 ///

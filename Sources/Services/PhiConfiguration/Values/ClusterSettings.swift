@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// A detector's membership in a cluster on etcd.
 package struct ClusterSettings: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// Where a detector serves HTTP.
 package struct HTTPAddress: Hashable, Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
-import CivilTime
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCivilTime
+import PhiHeartbeatProtocol
 import Synchronization
 
 extension JobTerms {

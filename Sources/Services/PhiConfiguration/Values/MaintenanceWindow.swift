@@ -1,5 +1,5 @@
-import CivilTime
-import HeartbeatProtocol
+import PhiCivilTime
+import PhiHeartbeatProtocol
 
 /// A planned absence of nodes that repeats.
 package struct MaintenanceWindow: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import ZeroMQ
+import PhiZeroMQ
 
 /// How the value of a key is parsed into `ServiceConfiguration`, checked, compared, and printed.
 struct ValueCodec: Sendable {

@@ -1,4 +1,4 @@
-import CivilTime
+import PhiCivilTime
 
 /// The time zone of a maintenance window. Two are equal if their names are.
 package struct WindowZone: Hashable, Sendable {

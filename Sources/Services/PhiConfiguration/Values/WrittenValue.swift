@@ -1,5 +1,5 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 
 /// How each kind of single value may be written. All keys of a kind share the rule.
 enum WrittenValue {

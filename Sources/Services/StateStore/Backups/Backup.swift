@@ -1,6 +1,6 @@
-import DurableFiles
-import Platform
-import PlatformFoundation
+import PhiDurableFiles
+import PhiPlatform
+import PhiPlatformFoundation
 
 /// Why a backup cannot be made or restored.
 package struct BackupError: Error, CustomStringConvertible {

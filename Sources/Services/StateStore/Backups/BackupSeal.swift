@@ -1,4 +1,4 @@
-import Platform
+import PhiPlatform
 
 /// The end of a backup: the eight bytes `PhiSeal1`, and the CRC-32 of all bytes before them, little-endian.
 enum BackupSeal {

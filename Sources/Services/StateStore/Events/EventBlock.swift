@@ -1,5 +1,5 @@
-import BinaryCoding
 import PhiAccrual
+import PhiBinaryCoding
 
 /// The bytes of some packed events, in the journal and in the database. Each block has the shapes of its own events, so it can be
 /// read and deleted by itself.

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The one table of events. Its rows are blocks of events, in the order of their sequences.
 ///

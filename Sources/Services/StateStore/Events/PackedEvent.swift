@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
+import PhiHeartbeatProtocol
+import PhiPlatform
 
 /// An event in a quarter of its size, as memory and the disk have it. `unpacked` gives the same bytes again.
 ///

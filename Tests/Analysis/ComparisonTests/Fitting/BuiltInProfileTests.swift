@@ -1,11 +1,11 @@
 import Foundation
-import NetworkProfiles
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiNetworkProfiles
+import PhiRecordings
+import PhiTestSupport
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A built-in profile` {
     private static let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? ""

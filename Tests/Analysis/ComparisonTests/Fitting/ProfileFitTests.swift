@@ -1,11 +1,11 @@
 import Foundation
-import NetworkProfiles
 import PhiAccrual
-import Recordings
-import TestSupport
+import PhiNetworkProfiles
+import PhiRecordings
+import PhiTestSupport
 import Testing
 
-@testable import Comparison
+@testable import PhiComparison
 
 @Suite struct `A profile fit` {
     @Test func `describes each trace by its digest, nodes, and heartbeats`() throws {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// The network of twenty nodes fails again and again. Between two cuts, a few nodes are too slow to reconnect.

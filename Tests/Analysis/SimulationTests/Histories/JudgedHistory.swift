@@ -1,6 +1,6 @@
 import PhiAccrual
 
-@testable import Simulation
+@testable import PhiSimulation
 
 /// A generated history that a detector has gone through, with a judge for each node.
 struct JudgedHistory {

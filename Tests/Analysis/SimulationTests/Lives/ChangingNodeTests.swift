@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 @Suite struct `The past of a node fades` {

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 
 /// What leads up to one heartbeat of a node.
 struct LifeStep {

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 /// A node that stalls several times, at about the same length and distance.

@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 private func bytes(_ number: some FixedWidthInteger, isBigEndian: Bool = true) -> [UInt8] {
     withUnsafeBytes(of: isBigEndian ? number.bigEndian : number.littleEndian, Array.init)

@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 /// One of 60 heartbeats of three nodes that take turns, one each second from 2025-03-17 13:05:00 UTC on.
 struct LoggedBeat {

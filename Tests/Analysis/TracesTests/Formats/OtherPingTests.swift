@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 @Suite struct `Output of programs like ping` {
     @Test(arguments: [

@@ -1,5 +1,5 @@
+import PhiTraces
 import Testing
-import Traces
 
 /// The lines are output of iputils 20221126, from real runs or with changed numbers and addresses.
 @Suite struct `Output of ping -D` {

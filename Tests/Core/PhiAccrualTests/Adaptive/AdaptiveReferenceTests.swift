@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// `tools/reference/adaptive.py` wrote the table. It follows `docs/internals/arithmetic.md`, and computes with doubles.

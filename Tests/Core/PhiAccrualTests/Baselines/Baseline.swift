@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// A baseline detector, created from text: a name, then parameters separated by spaces.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Source: akka/akka, `AccrualFailureDetectorSpec.scala`. The test names are quoted from it. Each test has threshold 8,

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Compares with `tools/reference/baselines.py`, which keeps all arrivals and computes with 60 digits.

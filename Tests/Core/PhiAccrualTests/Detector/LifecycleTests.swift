@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Checks `Models/Lifecycle/transitions.txt`, the authoritative table.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 
 /// A reference detector in its simplest form: at every step it examines each node and emits each changed verdict.
 ///

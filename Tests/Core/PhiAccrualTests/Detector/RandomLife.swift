@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 
 /// Random lives of some nodes: they start, stop, lose heartbeats, restart, say goodbye, and are impersonated.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 
 /// Random requests to a detector besides heartbeats, by operators and by the service itself.
 struct RandomRequests {

@@ -1,6 +1,6 @@
-import BinaryCoding
 import Foundation
-import TestSupport
+import PhiBinaryCoding
+import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual

@@ -1,6 +1,6 @@
-import BinaryCoding
 import PhiAccrual
-import TestSupport
+import PhiBinaryCoding
+import PhiTestSupport
 import Testing
 
 @Suite struct `A stored policy table` {

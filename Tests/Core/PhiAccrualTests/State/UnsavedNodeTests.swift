@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// The detector was killed before it had saved the node's statistics, or it now has another model.

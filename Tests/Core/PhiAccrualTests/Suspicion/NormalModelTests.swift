@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 @Suite struct `Suspicion under the normal model` {

@@ -1,6 +1,6 @@
-import Comparison
 import Foundation
-import TestSupport
+import PhiComparison
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

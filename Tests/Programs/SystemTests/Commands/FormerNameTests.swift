@@ -1,7 +1,7 @@
 import Foundation
-import HeartbeatProtocol
 import PhiClient
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

@@ -1,7 +1,7 @@
-import BinaryCoding
 import Foundation
 import PhiAccrual
-import Recordings
+import PhiBinaryCoding
+import PhiRecordings
 import Testing
 
 extension SystemTests {

@@ -1,7 +1,7 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

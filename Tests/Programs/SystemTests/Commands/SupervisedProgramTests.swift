@@ -1,8 +1,8 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import ChildProcesses
+@testable import PhiChildProcesses
 
 extension SystemTests {
     @Suite struct `A program under phi beat` {

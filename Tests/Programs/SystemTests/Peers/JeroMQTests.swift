@@ -1,7 +1,7 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 /// The examples in Java, with JeroMQ, which implements ZeroMQ without libzmq. Debian's version speaks version 2 of its protocol.

@@ -1,6 +1,6 @@
 import Foundation
-import HeartbeatProtocol
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

@@ -1,8 +1,8 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

@@ -1,7 +1,7 @@
 import Foundation
-import HeartbeatProtocol
-import Platform
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 import Testing
 
 extension SystemTests {

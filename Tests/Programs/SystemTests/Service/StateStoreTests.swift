@@ -1,11 +1,11 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 extension SystemTests {
     @Suite struct `A detector with a state store` {

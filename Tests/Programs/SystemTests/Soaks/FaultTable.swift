@@ -1,6 +1,6 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The suspicions that one failure detector reported, in order.
 struct SuspicionHistory {

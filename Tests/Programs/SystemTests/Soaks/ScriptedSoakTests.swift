@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 import Testing
 
 // The short forms of the scripts in `tools/soaks`. `tools/soak` runs their full forms with a release build.

@@ -1,9 +1,9 @@
 import Foundation
-import HeartbeatProtocol
 import PhiClient
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
 /// A running detector and its endpoints.
 struct RunningDetector {

@@ -1,6 +1,6 @@
 import Foundation
-import HeartbeatProtocol
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 
 extension TransitionMessage {
     /// When the detector acted, which may be later than the deadline.

@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 
 /// Agents of Serf, which gossip and probe each other. Each has its own loopback address, and so the default ports.
 struct SerfCluster {

@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import PhiTestSupport
 
 /// A server of the system's packages, which a test starts on a free port.
 enum Server: String, Sendable {

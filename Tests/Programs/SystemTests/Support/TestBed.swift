@@ -1,7 +1,7 @@
-import CSerialTests
 import Foundation
+import PhiCSerialTests
+import PhiTestSupport
 import Synchronization
-import TestSupport
 import Testing
 
 /// Runs programs for one test, and ends all of them with the test, even if it fails.

@@ -1,5 +1,5 @@
 import Foundation
-import ZeroMQ
+import PhiZeroMQ
 
 /// With `tools/test --keys`, all programs and clients of the system tests use one key, which has every role.
 enum TestKeys {

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// The faults of a random life: first one cause alone, whose pages are counted, and then many at once.
 struct AlertHistory {

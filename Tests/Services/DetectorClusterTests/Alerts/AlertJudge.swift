@@ -1,6 +1,6 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// Compares the alerts at one receiver with the true state of the fleet. It uses nothing of Phi's own rules.
 struct AlertJudge {

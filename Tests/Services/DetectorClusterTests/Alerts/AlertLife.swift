@@ -1,8 +1,8 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// A random fleet with an installation of Phi and its receivers, which a judge watches in each second.
 final class AlertLife {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// The real tracker and reconciler of a detector or a subscriber, without their threads. A restart goes through their saved bytes.
 final class AlertSender {

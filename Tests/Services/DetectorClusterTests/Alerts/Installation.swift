@@ -1,10 +1,10 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
-@testable import DetectorCluster
-@testable import Notifications
 @testable import PhiClient
+@testable import PhiDetectorCluster
+@testable import PhiNotifications
 
 /// The parts of Phi between the nodes and the receivers, in virtual time. Each part can be stopped and started again.
 final class Installation {

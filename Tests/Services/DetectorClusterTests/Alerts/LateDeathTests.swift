@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @Suite struct `A node that outlived an outage, or started after it` {

@@ -1,7 +1,7 @@
 import Foundation
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// A receiver as it really behaves, with the alerts that its people see.
 ///

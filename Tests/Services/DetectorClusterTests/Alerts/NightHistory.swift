@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
-@testable import Notifications
+@testable import PhiNotifications
 
 /// Causes that strike only a part of a domain, or strike slowly, and pods that others replace. Their pages are counted.
 struct NightHistory {

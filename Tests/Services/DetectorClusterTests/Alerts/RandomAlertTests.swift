@@ -1,4 +1,4 @@
-import TestSupport
+import PhiTestSupport
 import Testing
 
 /// Random histories from the nodes to the receivers: with one detector, two shards, a quorum, and a cluster.

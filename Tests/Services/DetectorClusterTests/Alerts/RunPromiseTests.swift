@@ -1,7 +1,7 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @Suite struct `Each failed, missed, or hung run` {

@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// The true state of the nodes, which Phi can only infer. Times are whole seconds.
 struct TrueFleet {

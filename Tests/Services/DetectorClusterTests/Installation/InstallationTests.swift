@@ -1,10 +1,10 @@
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorCluster
-@testable import DetectorService
+@testable import PhiDetectorCluster
+@testable import PhiDetectorService
 
 @Suite struct `Three detectors on etcd` {
     @Test func `give a new one the incidents of nodes that died one by one`() throws {

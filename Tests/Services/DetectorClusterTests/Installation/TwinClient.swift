@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Synchronization
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// A job or an operator. It says each thing to a single detector and to any detector of a cluster, as soon as the last one is answered.
 final class TwinClient {

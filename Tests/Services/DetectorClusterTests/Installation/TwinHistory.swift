@@ -1,9 +1,9 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
-@testable import DetectorCluster
-@testable import DetectorService
-@testable import Notifications
+@testable import PhiDetectorCluster
+@testable import PhiDetectorService
+@testable import PhiNotifications
 
 /// One random history goes to a single detector without faults, and to three of which one has a fault at a time. The single detector
 /// is the judge.

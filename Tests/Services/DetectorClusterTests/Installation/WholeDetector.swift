@@ -1,10 +1,10 @@
-import HeartbeatProtocol
-import Incidents
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
 
-@testable import DetectorCluster
-@testable import DetectorService
-@testable import Notifications
+@testable import PhiDetectorCluster
+@testable import PhiDetectorService
+@testable import PhiNotifications
 
 /// A detector, alone or in a cluster, with its incidents, receivers, and history.
 final class WholeDetector {
@@ -62,7 +62,7 @@ final class WholeDetector {
         self.name = name
         self.folder = folder
         self.server = server
-        reconciler.origin = Notifications.Origin(scope: "site", page: nil)
+        reconciler.origin = PhiNotifications.Origin(scope: "site", page: nil)
         if let saved = folder.incidents {
             tracker = try IncidentTracker(IncidentSettings(), restoring: saved, at: now, time: time)
         }

@@ -1,7 +1,7 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// Nodes, detectors, and etcd in virtual time. It knows the truth, and notes where the cluster breaks a promise.
 struct ClusterLife {

@@ -1,10 +1,10 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Synchronization
 import Testing
 
-@testable import DetectorCluster
-@testable import DetectorService
+@testable import PhiDetectorCluster
+@testable import PhiDetectorService
 
 /// A mailbox between two threads. Its messages keep their order, and some are late.
 struct DelayQueue<Element> {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// One run of the service's fleet in virtual time. It stands in for the sockets and the state store.
 final class DetectorRun {

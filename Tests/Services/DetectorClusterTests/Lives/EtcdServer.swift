@@ -1,6 +1,6 @@
 import PhiAccrual
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// etcd in virtual time: with leases that end, outages, snapshots, and a disk that may be slow.
 final class EtcdServer {

@@ -1,6 +1,6 @@
 import PhiAccrual
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// Faults of nodes, detectors, and etcd, one after the other. Nodes die and return during each.
 struct RandomClusterLife {

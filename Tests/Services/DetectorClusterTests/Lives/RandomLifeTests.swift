@@ -1,8 +1,8 @@
 import PhiAccrual
-import Platform
+import PhiPlatform
 import Testing
 
-@testable import DetectorCluster
+@testable import PhiDetectorCluster
 
 /// `PHI_CLUSTER_LIVES` sets the number of seeds.
 private let seeds = 0..<(environmentValue("PHI_CLUSTER_LIVES").flatMap { UInt64($0) } ?? 12)

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A burst of events` {
     private func ends(_ sequences: [UInt64]) -> [Bool] {

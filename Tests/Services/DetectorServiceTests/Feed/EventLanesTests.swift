@@ -1,8 +1,8 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `What waits for the event publisher` {
     private let refusal = EventPublisherInput.Answered.reply(

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `The event log` {
     @Test func `numbers events without gaps and links those of one topic`() throws {

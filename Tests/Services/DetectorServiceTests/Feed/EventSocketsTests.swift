@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The socket for requests` {
     /// What the next message is, once one has arrived; nil if none arrives within a minute.

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `Notices that would flood the feed` {
     private func instant(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }

@@ -1,7 +1,7 @@
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `Replies to a client that does not read` {
     private func reply(to client: UInt8, _ number: UInt8, size: Int = 1) -> [[UInt8]] {

@@ -1,9 +1,9 @@
-import HeartbeatProtocol
+import PhiHeartbeatProtocol
 import Synchronization
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `A subscriber of some states` {
     private final class Replies: Sendable {

@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The expected nodes` {
     @Test func `follow the configuration and the shards`() throws {

@@ -1,9 +1,9 @@
-import HeartbeatProtocol
 import PhiAccrual
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 struct `The reason of a failed probe` {
     @Test func `is quoted only for the silence in which it arrived`() throws {

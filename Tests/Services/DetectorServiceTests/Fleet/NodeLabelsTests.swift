@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The labels of an earlier run` {
     @Test func `are not those of a level that no longer exists`() throws {

@@ -1,11 +1,11 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A service in generated histories` {
     /// In these, an expected node is forgotten before it is heard.

@@ -1,10 +1,10 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A plan of pauses` {
     private var plan = PausePlan([], windows: [], wallOffset: 0)

@@ -1,11 +1,11 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 private let now = Instant.seconds(1)
 

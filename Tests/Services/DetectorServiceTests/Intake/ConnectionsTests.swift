@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The table of connections` {
     private let a = NodeKey(rawValue: 1)

@@ -1,11 +1,11 @@
-import EventLoop
 import PhiAccrual
-import ReceivingService
-import TestSupport
+import PhiEventLoop
+import PhiReceivingService
+import PhiTestSupport
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The socket for heartbeats` {
     /// Sends a message until a frame arrives: a PUB socket drops what it sends before the subscription.

@@ -1,9 +1,9 @@
 import PhiAccrual
 import PhiConfiguration
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `The limit on new nodes` {
     private let stranger = Connections.ConnectionID(socket: 0, descriptor: 10)

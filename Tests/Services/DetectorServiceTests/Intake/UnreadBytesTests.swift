@@ -1,5 +1,5 @@
 import Foundation
-import Platform
+import PhiPlatform
 import Testing
 
 @Suite struct `The unread bytes of a TCP connection` {

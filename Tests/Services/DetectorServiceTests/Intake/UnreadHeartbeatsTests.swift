@@ -1,14 +1,14 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Synchronization
-import TestSupport
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A service with a large connection whose bytes stay unread` {
     private final class Flag: Sendable { let isSet = Atomic(false) }

@@ -1,6 +1,6 @@
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiHeartbeatProtocol
 import Testing
 
 /// A process. Its label `process` is its place among all lives.

@@ -1,11 +1,11 @@
 import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
-import Roles
-import TestSupport
+import PhiRoles
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite(.timeLimit(.minutes(5))) struct `A Swift client of two detectors` {
     @Test func `keeps its members, its events, and its requests when the first one stops`() async throws {

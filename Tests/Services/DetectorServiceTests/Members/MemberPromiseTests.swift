@@ -1,10 +1,10 @@
 import Foundation
 import PhiAccrual
 import PhiClient
-import TestSupport
+import PhiTestSupport
 import Testing
 
-@testable import HeartbeatProtocol
+@testable import PhiHeartbeatProtocol
 
 private let clients = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../Clients").standardized
 private let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]

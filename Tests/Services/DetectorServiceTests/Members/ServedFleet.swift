@@ -1,11 +1,11 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Synchronization
-import TestSupport
 import Testing
 
-@testable import DetectorService
-@testable import StateStore
+@testable import PhiDetectorService
+@testable import PhiStateStore
 
 /// The parts of a service between a heartbeat and the answer to `members`, without threads and sockets.
 final class ServedFleet {

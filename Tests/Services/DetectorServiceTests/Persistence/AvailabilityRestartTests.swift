@@ -1,11 +1,11 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import TestSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `Availability from a state folder` {
     @Test(arguments: ["0.1.0/stopped", "0.1.0/killed", "0.2.0/stopped", "0.2.0/killed"])

@@ -1,12 +1,12 @@
-import EventLoop
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import TestSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A service with a state folder of version 0.1.0` {
     /// A service that starts some time after the fixture's last event.

@@ -1,7 +1,7 @@
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `What was learned about nodes` {
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }

@@ -1,6 +1,6 @@
 import PhiAccrual
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// A detector whose nodes are persisted as the service does it, in virtual time.
 struct PersistedFleet {

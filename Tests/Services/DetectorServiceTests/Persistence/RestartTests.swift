@@ -1,15 +1,15 @@
 import Foundation
-import HeartbeatProtocol
 import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `A service with a state store` {
     /// A folder for successive runs of one service, on the same endpoints.

@@ -1,11 +1,11 @@
 import Foundation
-import HeartbeatProtocol
-import StateStore
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiStateStore
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import PhiDetectorService
 
 @Suite struct `A restored log` {
     /// A log and a state store with the same events.

@@ -1,9 +1,9 @@
-import HeartbeatProtocol
 import PhiAccrual
-import StateStore
+import PhiHeartbeatProtocol
+import PhiStateStore
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 private func node(_ number: UInt64) -> StoredNode {
     StoredNode(key: NodeKey(rawValue: number), identity: nil, model: "m", state: [1], lastArrival: 0)

@@ -1,10 +1,10 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiZeroMQ
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A field that a request ignores` {
     private struct Reply: Decodable {

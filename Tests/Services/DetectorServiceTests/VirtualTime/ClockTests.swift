@@ -1,8 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 @Suite struct `A service whose clocks go wrong` {
     @Test(arguments: [3600, -3600])

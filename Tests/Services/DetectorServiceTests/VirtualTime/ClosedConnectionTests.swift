@@ -1,5 +1,5 @@
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import Testing
 
 /// `tools/soak cold-start` does the same with real proxies and processes.

@@ -1,11 +1,11 @@
-import HeartbeatProtocol
-import NetworkProfiles
 import PhiAccrual
-import Simulation
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiNetworkProfiles
+import PhiSimulation
+import PhiTestSupport
 import Testing
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// A simulated world drives the real service: the same heartbeats at the same times, through real sockets.
 @Suite struct `A live detector decides like a simulated one` {

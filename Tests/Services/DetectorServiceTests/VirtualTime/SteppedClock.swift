@@ -1,8 +1,8 @@
-import EventLoop
 import Foundation
 import PhiAccrual
-import TestSupport
-import ZeroMQ
+import PhiEventLoop
+import PhiTestSupport
+import PhiZeroMQ
 
 /// A clock that moves only when a test moves it, and only while all event loops that use it are idle.
 ///

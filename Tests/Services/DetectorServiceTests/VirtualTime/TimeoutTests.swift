@@ -1,9 +1,9 @@
 import Foundation
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import TestSupport
+import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 @Suite struct `A service in virtual time` {

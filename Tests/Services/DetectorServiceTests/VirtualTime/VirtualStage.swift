@@ -1,14 +1,14 @@
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiTestSupport
+import PhiZeroMQ
 import Synchronization
-import TestSupport
 import Testing
-import ZeroMQ
 
-@testable import DetectorService
+@testable import PhiDetectorService
 
 /// A service with the default detector, its real threads, and real sockets, in virtual time.
 ///

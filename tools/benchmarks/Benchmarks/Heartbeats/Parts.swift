@@ -1,6 +1,6 @@
 import Benchmark
-import HeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 /// Decoding alone: compact frames, contiguous in memory.
 struct DecodedFrames: Workload {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The nodes of one scope whose connections closed within the last second, each once, in the order of the closings.
 ///

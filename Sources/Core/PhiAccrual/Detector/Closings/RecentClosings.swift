@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The connections that closed lately, and how soon the nodes of each group came back after a closing.
 struct RecentClosings: Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Active holds on suspicions.
 struct ActiveHolds: Sendable {

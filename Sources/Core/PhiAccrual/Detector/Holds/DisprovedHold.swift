@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// A node ended a held silence with a restart, so the network was not at fault. Its next silence of that kind is not held.
 struct DisprovedHold: Hashable, Sendable {

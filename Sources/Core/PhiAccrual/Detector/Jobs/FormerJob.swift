@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// A job as `StateLayout.jobs` stores it. Times are nanoseconds.
 struct FormerJob {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// A node that sends a ping for each run: when its next run is due, and by when that run must have ended.
 ///

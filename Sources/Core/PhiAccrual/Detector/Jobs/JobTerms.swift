@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// What a user states about a job, in a ping or in the configuration. Times are nanoseconds, and nil means that nothing is stated.
 package struct JobTerms: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// When the last runs ended that came after their deadline. Times are Unix nanoseconds.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The runs of a job that have begun and not ended. Times are Unix nanoseconds.
 ///

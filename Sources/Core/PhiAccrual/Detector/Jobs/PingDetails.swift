@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// What a ping says beyond a heartbeat.
 package struct PingDetails: Hashable, Sendable {

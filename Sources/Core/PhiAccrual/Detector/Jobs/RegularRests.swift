@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Notices that a job without a schedule misses its runs at the same time of every day or every week. Such a job most likely rests
 /// at night or on weekends, and needs a schedule. Times are Unix nanoseconds.

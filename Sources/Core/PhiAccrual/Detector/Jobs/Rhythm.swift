@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The interval of a job, as the gaps between its pings show it. Times are nanoseconds.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// One run of a job.
 package struct JobRun: Hashable, Sendable {

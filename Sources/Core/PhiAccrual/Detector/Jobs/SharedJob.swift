@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// All that one detector knows of a job, for the other detectors of its cluster. Times are Unix nanoseconds.
 ///

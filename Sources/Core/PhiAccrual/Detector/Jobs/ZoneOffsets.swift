@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The offsets of a time zone over some years, as plain numbers.
 ///

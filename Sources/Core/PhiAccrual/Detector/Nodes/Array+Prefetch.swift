@@ -1,4 +1,4 @@
-import CPrefetch
+import PhiCPrefetch
 
 extension Array {
     /// Number of elements from which on an array lies in huge pages. In a smaller one, the unused part of the last page would count.

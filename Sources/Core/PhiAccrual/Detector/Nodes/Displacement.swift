@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Which nodes lose their places to new ones when a detector has reached its limit of nodes.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The groups of nodes: their names, their members, what each group learned, and when it was last heard.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// A number in two bytes, rounded towards zero to eight significant bits: the upper half of a `Float`.
 struct ShortFloat: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Heartbeats of a node that were discarded since its newest accepted one.
 package struct DiscardedHeartbeats: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// What applies to nodes apart from the policies of their levels. A group may have its own.
 package struct NodeRules: Hashable, Sendable {

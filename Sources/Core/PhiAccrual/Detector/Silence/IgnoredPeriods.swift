@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// The periods in which the detector received nothing. They count as no node's silence, and heartbeats that were due in them are not
 /// missing.

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Another observer says that it has no newer heartbeat of a node than this one.
 package struct PeerAnswer: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// Heartbeats of a suspected node that have waited on their way for longer than its timeout. They end no suspicion.
 ///

@@ -1,4 +1,4 @@
-import BinaryCoding
+import PhiBinaryCoding
 
 /// When a suspected node is trusted again: by default at the next heartbeat.
 ///

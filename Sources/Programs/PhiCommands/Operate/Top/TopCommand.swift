@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
-import EventLoop
-import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
-import Platform
-import Watching
+import PhiCommandSupport
+import PhiEventLoop
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiWatching
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

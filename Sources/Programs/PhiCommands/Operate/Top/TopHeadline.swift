@@ -1,6 +1,6 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// The first lines of `phi top`: whether something is wrong, the open incidents, and the receivers.
 struct TopHeadline {

@@ -1,8 +1,8 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
-import Platform
-import Watching
+import PhiCommandSupport
+import PhiHeartbeatProtocol
+import PhiPlatform
+import PhiWatching
 
 /// Draws a `TopState`.
 struct TopScreen {

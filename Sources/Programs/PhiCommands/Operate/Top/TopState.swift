@@ -1,6 +1,6 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// What `phi top` shows, and what each key does. It is given keys, answers, and the time, and says what to ask the detector.
 struct TopState: Sendable {

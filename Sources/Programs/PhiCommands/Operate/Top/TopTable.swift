@@ -1,6 +1,6 @@
-import CommandSupport
-import HeartbeatProtocol
 import PhiAccrual
+import PhiCommandSupport
+import PhiHeartbeatProtocol
 
 /// The table of `phi top`. Where a terminal is too narrow for the reason, statistics give way to it.
 struct TopTable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 
 /// Nodes that are heard once a second. Their timeouts are 57 intervals, so that only closed connections matter before.
 struct ConnectedNodes {

@@ -1,6 +1,6 @@
-import BinaryCoding
 import PhiAccrual
-import TestSupport
+import PhiBinaryCoding
+import PhiTestSupport
 import Testing
 
 struct `A suspicion that two peers must confirm` {

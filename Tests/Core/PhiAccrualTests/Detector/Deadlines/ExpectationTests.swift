@@ -1,5 +1,5 @@
 import PhiAccrual
-import TestSupport
+import PhiTestSupport
 import Testing
 
 @Suite struct `A node expected by a deadline` {

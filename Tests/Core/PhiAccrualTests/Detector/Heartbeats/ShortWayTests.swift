@@ -1,5 +1,5 @@
-import BinaryCoding
-import TestSupport
+import PhiBinaryCoding
+import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual

@@ -1,4 +1,4 @@
-import TestSupport
+import PhiTestSupport
 
 @testable import PhiAccrual
 

@@ -1,4 +1,4 @@
-import TestSupport
+import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
