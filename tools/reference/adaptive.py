@@ -185,7 +185,7 @@ class Model:
                 pace.mean = sum(self.period) / len(self.period)
             self.period = []
         self.age += 1
-        if self.age < 32 or self.age % 32 == 0 or gap > 2 * pace.interval:
+        if self.age in (1, 2, 4, 8, 16) or self.age % 32 == 0 or gap > 2 * pace.interval:
             self.threshold = self.choose()
 
 

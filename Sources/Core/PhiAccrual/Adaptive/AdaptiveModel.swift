@@ -28,7 +28,8 @@ package struct AdaptiveModel: ArrivalModel {
     private var sharedSilences: UInt8 = 0
     private(set) var histogram = LatenessHistogram()
 
-    /// A threshold changes slowly, so a node with this many gaps chooses it only once in as many gaps, and after each late heartbeat.
+    /// A threshold changes slowly. So it is chosen only when the number of gaps has doubled or has grown by this many, and after each
+    /// late heartbeat.
     private static let gapsPerChoice = 32
     /// This many shared silences in a row are taken for failures of the network, and further ones for the pace of the whole group.
     private static let maxSharedSilences: UInt8 = 2
@@ -152,7 +153,8 @@ package struct AdaptiveModel: ArrivalModel {
 
     @inline(always) private mutating func isChoiceDue(after arrival: Arrival?) -> Bool {
         guard let arrival else { return false }
-        if samples < Self.gapsPerChoice { return true }
+        let hasDoubled = samples.nonzeroBitCount <= 1
+        if hasDoubled { return true }
         if samples.isMultiple(of: Self.gapsPerChoice) { return true }
         return arrival.length > 2 * pace.interval
     }
