@@ -17,6 +17,8 @@ struct WatchSchedule {
     private static let floodRate = 1  // bytes per ns
     /// Growth of memory after which the connections are examined at once.
     private static let growth = 8 << 20  // bytes
+    /// The same for each descriptor, if that is more. libzmq's queue of a healthy connection grows during its first 512 messages.
+    private static let growthPerDescriptor = 4 << 10  // bytes
     /// One part in so many of the descriptors may come or go unexamined. The guard keeps more places than that in reserve.
     private static let unexaminedShare = 32
     /// Time between examinations, for each descriptor: while nothing shows a change, and after a small one or while nodes are refused.
@@ -45,7 +47,8 @@ struct WatchSchedule {
         examined.resident = min(examined.resident, resident)
         let (age, before) = (now - examined.at, examined.descriptors)
         let isSpaced = age >= Self.spacing.busy * before
-        let isUrgent = isShort || resident > examined.resident + Self.growth || !isAccepting && isSpaced
+        let growth = max(Self.growth, Self.growthPerDescriptor * before)
+        let isUrgent = isShort || resident > examined.resident + growth || !isAccepting && isSpaced
         guard isUrgent || now - reported >= reportInterval else { return .nothing }
         reported = now
         let descriptors = descriptors()

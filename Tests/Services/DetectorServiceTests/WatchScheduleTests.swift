@@ -31,11 +31,11 @@ import Testing
 
     @Test mutating func `examines at once when memory grows or is short`() {
         #expect(step(at: 5) == .examine)
-        #expect(step(at: 6, resident: 1_000_000) == .nothing)
-        #expect(step(at: 6, resident: 9_000_000) == .examine)
-        #expect(step(at: 6, resident: 9_000_000, isShort: true) == .examine)
+        #expect(step(at: 6, resident: 30_000_000) == .nothing)
+        #expect(step(at: 6, resident: 40_000_000) == .examine)
+        #expect(step(at: 6, resident: 40_000_000, isShort: true) == .examine)
         #expect(step(at: 7, resident: 0) == .nothing)
-        #expect(step(at: 7, resident: 9_000_000) == .examine)
+        #expect(step(at: 7, resident: 40_000_000) == .examine)
     }
 
     @Test func `looks at the memory before a flood could use it up`() {
