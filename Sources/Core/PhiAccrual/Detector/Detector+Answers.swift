@@ -26,11 +26,6 @@ extension Detector {
     package func identity(of key: NodeKey) -> NodeIdentity? {
         nodes.slot(of: key).flatMap { nodes.coldStates[$0].identity }
     }
-    /// The start time of the sender that speaks for the node; nil if none was heard.
-    package func incarnation(of key: NodeKey) -> UInt32? {
-        guard let slot = nodes.slot(of: key), nodes[slot].state.phase != .new else { return nil }
-        return nodes[slot].incarnation
-    }
     /// Whether the node is known, and trusted at every level.
     package func trusts(_ key: NodeKey) -> Bool { nodes.slot(of: key).map { nodes[$0].state.isTrusted } ?? false }
     package func pause(of key: NodeKey) -> Pause? { nodes.slot(of: key).flatMap { nodes.coldStates[$0].pause } }

@@ -116,16 +116,17 @@ struct HeartbeatIntake: ~Copyable {
     mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
-        let changed = announced.endBatch(at: now) {
-            fleet.detector.hasName($0) ? fleet.detector.incarnation(of: $0) : nil
-        }
-        for node in changed {
-            if fleet.announce(node, at: now) { announcements.keep(node) }
+        if !announced.isIdle {
+            let changed = announced.beforeHeartbeats { fleet.detector.sender(of: $0) }
+            announce(changed, to: &fleet, at: now)
         }
         for reason in reasons { fleet.note(reason, at: now) }
         reasons.removeAll()
         if !heartbeats.isEmpty { fleet.receive(heartbeats.span, at: now) }
-        if announced.isAnyWaiting { announceNewSenders(to: &fleet, at: now) }
+        if !announced.isIdle {
+            let changed = announced.after(heartbeats, at: now) { fleet.detector.sender(of: $0) }
+            announce(changed, to: &fleet, at: now)
+        }
         heartbeatsOfTurn += heartbeats.count
         heartbeats.removeAll(keepingCapacity: true)
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
@@ -140,11 +141,11 @@ struct HeartbeatIntake: ~Copyable {
         }
     }
 
-    @inline(never) private mutating func announceNewSenders<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant)
-    {
-        for heartbeat in heartbeats {
-            let node = announced.release(heartbeat.key, at: now) { fleet.detector.incarnation(of: $0) }
-            if let node, fleet.announce(node, at: now) { announcements.keep(node) }
+    private mutating func announce<Model>(
+        _ nodes: [NodeAnnouncement], to fleet: inout WatchedFleet<Model>, at now: Instant
+    ) {
+        for node in nodes {
+            if fleet.announce(node, at: now) { announcements.keep(node) }
         }
     }
 
@@ -182,6 +183,8 @@ struct HeartbeatIntake: ~Copyable {
             // A goodbye from an unknown node needs no slot.
             guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
             announced.append(announcement, of: heartbeat)
+            // The labels may change back within this batch.
+            announcements.forget(heartbeat.key)
         } catch {
             if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: links.now, logger: links.logger)

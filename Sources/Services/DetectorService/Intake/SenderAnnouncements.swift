@@ -4,23 +4,21 @@ import PhiHeartbeatProtocol
 /// The changed announcements that the detector has yet to get.
 ///
 /// A node has the labels of the sender that speaks for it. During a rolling deploy, the old process still announces its own labels
-/// under the same name. Those wait here, and count only if the detector accepts that sender after all.
+/// under the same name. So new labels count only if the detector accepts the heartbeat that carries them. Otherwise they wait here,
+/// in case their sender takes the node over.
 struct SenderAnnouncements {
     private struct Entry {
         let announcement: NodeAnnouncement
-        let incarnation: UInt32
+        let heartbeat: Heartbeat
+        /// The node's sender before the batch. It is nil if the entry needs no verdict on its heartbeat.
+        var senderBefore: AcceptedSender?
     }
-    private static let maxWait = Duration.seconds(60)
 
     private var batch: [Entry] = []
-    private var waiting: [NodeKey: (entry: Entry, since: Instant)] = [:]
-
-    var isAnyWaiting: Bool { !waiting.isEmpty }
+    private var rivals: [NodeKey: Rivals] = [:]
 
     mutating func append(_ announcement: NodeAnnouncement, of heartbeat: Heartbeat) {
-        // Any program may report that a node has failed.
-        let incarnation = heartbeat.report == .failed ? .max : heartbeat.incarnation
-        batch.append(Entry(announcement: announcement, incarnation: incarnation))
+        batch.append(Entry(announcement: announcement, heartbeat: heartbeat))
     }
 
     func identity(of key: NodeKey) -> NodeIdentity? { batch.last { $0.announcement.key == key }?.announcement.identity }
@@ -29,33 +27,111 @@ struct SenderAnnouncements {
         batch.removeAll { isRefused($0.announcement.key) }
     }
 
-    mutating func forget(_ key: NodeKey) { waiting[key] = nil }
+    mutating func forget(_ key: NodeKey) { rivals[key] = nil }
 
-    /// The announcements that the detector gets before the heartbeats of the batch.
-    /// - Parameter accepted: The incarnation of the sender that speaks for a node; nil if the node has no name yet.
-    mutating func endBatch(at now: Instant, accepted: (NodeKey) -> UInt32?) -> [NodeAnnouncement] {
-        guard !batch.isEmpty else { return [] }
+    /// Whether the two calls below have nothing to do.
+    var isIdle: Bool { batch.isEmpty && rivals.isEmpty }
+
+    /// The announcements that the detector gets before the heartbeats of the batch: those of new nodes, of later starts, and of failures.
+    /// - Parameter sender: Returns nil for a node that has no name yet, or was not heard.
+    mutating func beforeHeartbeats(sender: (NodeKey) -> AcceptedSender?) -> [NodeAnnouncement] {
         var newest: [NodeKey: UInt32] = [:]
         var ready: [NodeAnnouncement] = []
+        for index in batch.indices {
+            let heartbeat = batch[index].heartbeat
+            // Any program may report that a node has failed.
+            let incarnation = heartbeat.report == .failed ? .max : heartbeat.incarnation
+            if let known = sender(heartbeat.key), incarnation <= known.incarnation {
+                batch[index].senderBefore = known
+            } else if incarnation >= newest[heartbeat.key] ?? 0 {
+                newest[heartbeat.key] = incarnation
+                ready.append(batch[index].announcement)
+            }
+        }
+        return ready
+    }
+
+    /// Ends the batch, once the detector has judged its heartbeats. Returns the other announcements that count.
+    mutating func after(_ heartbeats: [Heartbeat], at now: Instant, sender: (NodeKey) -> AcceptedSender?)
+        -> [NodeAnnouncement]
+    {
+        var ready: [NodeAnnouncement] = []
+        for heartbeat in heartbeats where rivals[heartbeat.key] != nil {
+            guard let present = sender(heartbeat.key) else { continue }
+            if let winner = followRivals(of: heartbeat.key, present, at: now) { ready.append(winner) }
+        }
         for entry in batch {
-            let key = entry.announcement.key
-            let known = accepted(key)
-            if entry.incarnation >= newest[key] ?? known ?? 0 {
-                newest[key] = entry.incarnation
+            let key = entry.heartbeat.key
+            guard let before = entry.senderBefore, let present = sender(key) else { continue }
+            if !present.hasSent(entry.heartbeat, after: before) {
+                rivals[key] = Rivals(
+                    entry.announcement, of: entry.heartbeat, beside: present, after: rivals[key], at: now)
+            } else if rivals[key]?.hasTwin(announcing: entry.announcement) != true {
                 ready.append(entry.announcement)
-            } else if known != nil {
-                waiting[key] = (entry, now)
             }
         }
         batch.removeAll(keepingCapacity: true)
         return ready
     }
 
-    /// The announcement of a sender that has taken the node over. Call it after the detector has judged a heartbeat of the node.
-    mutating func release(_ key: NodeKey, at now: Instant, accepted: (NodeKey) -> UInt32?) -> NodeAnnouncement? {
-        guard let (entry, since) = waiting[key] else { return nil }
-        let hasTakenOver = accepted(key) == entry.incarnation
-        if hasTakenOver || now - since > Self.maxWait { waiting[key] = nil }
-        return hasTakenOver ? entry.announcement : nil
+    /// Returns the announcement of a rival that has taken the node over.
+    private mutating func followRivals(of key: NodeKey, _ present: AcceptedSender, at now: Instant) -> NodeAnnouncement?
+    {
+        guard var known = rivals.removeValue(forKey: key) else { return nil }
+        if present.life != known.accepted.life {
+            return present.incarnation == known.lastIncarnation ? known.last : nil
+        }
+        known.noteHeartbeat(present)
+        if now < known.end { rivals[key] = known }
+        return nil
+    }
+}
+
+/// The senders under one name whose labels have arrived with discarded heartbeats.
+///
+/// A twin is a rival that started in the same second as the accepted sender. Both use the same numbers, so the detector accepts
+/// whichever heartbeat comes first. The labels of a twin therefore do not count, even when it wins, until only one sender is left.
+private struct Rivals {
+    let last: NodeAnnouncement
+    let lastIncarnation: UInt32
+    /// When they count as gone, unless another of their announcements is discarded.
+    let end: Instant
+    private(set) var accepted: AcceptedSender
+    /// The hashes of the twins' announcements.
+    private var twins: [Int]
+    private var heartbeatsSinceDiscard = 0
+
+    private static let maxTwins = 64
+    /// Senders announce themselves every ten seconds, or with each heartbeat if those are rarer.
+    private static let announcementInterval = Duration.seconds(10)
+    private static let announcementsToForget = 30
+    private static let heartbeatsOfSingleSender = 4
+
+    init(
+        _ announcement: NodeAnnouncement, of heartbeat: Heartbeat, beside accepted: AcceptedSender,
+        after earlier: Rivals?,
+        at now: Instant
+    ) {
+        last = announcement
+        lastIncarnation = heartbeat.incarnation
+        let interval = max(Self.announcementInterval, .nanoseconds(heartbeat.announcedInterval))
+        end = now + interval * Self.announcementsToForget
+        self.accepted = accepted
+        twins = earlier?.twins ?? []
+        if heartbeat.incarnation == accepted.incarnation, !hasTwin(announcing: announcement) {
+            twins = twins.suffix(Self.maxTwins - 1) + [announcement.hashValue]
+        }
+    }
+
+    func hasTwin(announcing announcement: NodeAnnouncement) -> Bool { twins.contains(announcement.hashValue) }
+
+    mutating func noteHeartbeat(_ present: AcceptedSender) {
+        if present.discarded != accepted.discarded {
+            heartbeatsSinceDiscard = 0
+        } else if present.sequence != accepted.sequence {
+            heartbeatsSinceDiscard += 1
+        }
+        accepted = present
+        if heartbeatsSinceDiscard >= Self.heartbeatsOfSingleSender { twins = [] }
     }
 }
