@@ -21,6 +21,8 @@ struct MemberRequests {
     private var waiting: [Request] = []
     private var examinedThrough: UInt64 = 0
     private var beacon: Beacon?
+    /// Whether nodes may still be connecting, as they are after a start.
+    private var isRecovering = true
     private var listeningSeconds = 0.0
     /// Nil outside a cluster.
     var scope: VerdictScope?
@@ -42,6 +44,9 @@ struct MemberRequests {
 
     /// Call it once a second. Counting the calls leaves out the time in which the process was stopped.
     mutating func answerAll(from log: EventLog, after beacon: Beacon) {
+        // A single beacon may meet a pause of a tenth of a second.
+        if beacon.listening == .recovering, self.beacon?.listening == .recovering { isRecovering = true }
+        if beacon.listening == .yes { isRecovering = false }
         self.beacon = beacon
         if canJudge { listeningSeconds += 1 }
         for request in exchange(&waiting, with: []) { _ = answer(request, from: log, mayWait: false) }
@@ -98,6 +103,8 @@ struct MemberRequests {
         header.scope = scope
         if !canJudge {
             header.stale = "The detector is overloaded or stalled, and suspects no node at present."
+        } else if isRecovering {
+            header.stale = "The detector has just started or resumed, and is still waiting for its nodes."
         } else if scope == .local {
             header.stale = "The detector cannot reach its cluster, and relies on its own verdicts."
         } else if beacon?.holds?.contains(where: { $0 == "all" || $0 == group ?? $0 }) == true {

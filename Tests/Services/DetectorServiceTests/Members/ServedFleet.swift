@@ -70,6 +70,7 @@ final class ServedFleet {
         }
         requests.answer(from: log)
         var beacon = log.beacon(of: [])
+        beacon.listening = .yes
         beacon.holds = fleet.detector.heldGroups.map { $0 ?? "all" }
         requests.answerAll(from: log, after: beacon)
     }
