@@ -30,7 +30,8 @@ package final class Connector {
     /// Nil unless the socket sends heartbeats.
     private let heartbeatInterval: Duration?
     private let start = ContinuousClock.now
-    private var lastClosing: ContinuousClock.Instant?
+    /// When `advance` last saw a connection close. It needs a monitor.
+    package private(set) var lastClosing: ContinuousClock.Instant?
     /// When `advance` has something to do even without an event.
     package private(set) var wakeUp: ContinuousClock.Instant?
 
@@ -45,17 +46,25 @@ package final class Connector {
     ///
     /// - Parameters:
     ///   - heartbeatInterval: Of a socket that sends heartbeats. It has an effect only with a monitor.
+    ///   - former: The connector of a socket that this one replaces. The addresses that it has looked up stay in use.
     ///   - bind: Binds the socket, if it also listens. It is called once the monitor is there, so that no connection is missed.
     /// - Throws: As `Socket.connect(to:)`.
     package init(
         of socket: borrowing Socket, to endpoints: [Endpoint], monitoring: Monitoring = .forNamesAndKeys,
-        heartbeatInterval: Duration? = nil, in context: Context,
+        heartbeatInterval: Duration? = nil, in context: Context, replacing former: Connector? = nil,
         lookUp: @escaping (String) -> NameLookup = NameLookup.start,
         bind: ((borrowing Socket) throws(ZeroMQError) -> Void)? = nil
     ) throws(ZeroMQError) {
         let now = ContinuousClock.now
         var seen: Set<String> = []
-        let links = endpoints.filter { seen.insert($0.address).inserted }.map { Link(to: $0, at: now) }
+        let links = endpoints.filter { seen.insert($0.address).inserted }.map { endpoint in
+            guard var link = former?.links.first(where: { $0.endpoint == endpoint }) else {
+                return Link(to: endpoint, at: now)
+            }
+            _ = link.release()
+            link.restart(at: now)
+            return link
+        }
         let pacesListener = bind != nil && heartbeatInterval != nil && monitoring == .always
         let isMonitored =
             pacesListener

@@ -35,7 +35,7 @@ package struct Liveness: Sendable {
     /// The event socket and the control socket of a detector. A subscriber that is only stopped must keep its connection.
     package static let server = Liveness(probes: .leisurely)
     /// The sockets of a subscriber or of a command. It replaces them by itself when the beacons stop, or a request gets no answer.
-    package static let client = Liveness(maxReconnectPause: 1000)
+    package static let client = Liveness(maxReconnectPause: 500)
 
     /// The longest attempt to connect, in milliseconds. Without a limit, the kernel waits ever longer between its own attempts. It
     /// leaves time for a round trip of two seconds.

@@ -9,6 +9,7 @@ import PhiZeroMQ
 package struct ControlClient: ~Copyable {
     private let socket: Socket
     private let connector: Connector
+    private let monitoring: Connector.Monitoring
     private var poller = Poller()
     /// The one in use comes first.
     private let detectors: [Endpoint]
@@ -24,8 +25,17 @@ package struct ControlClient: ~Copyable {
     /// - Throws: If the endpoint cannot be used. Whether a service is there shows at the first request.
     package init(endpoint: Endpoint) throws(ZeroMQError) { try self.init(anyOf: [endpoint]) }
 
+    /// - Parameter monitoring: With `always`, a request fails as soon as its connection closes. That suits a client that is never idle.
     /// - Precondition: There is at least one detector.
-    package init(anyOf detectors: [Endpoint]) throws(ZeroMQError) {
+    package init(
+        anyOf detectors: [Endpoint], monitoring: Connector.Monitoring = .forNames
+    ) throws(ZeroMQError) {
+        try self.init(anyOf: detectors, monitoring: monitoring, replacing: nil)
+    }
+
+    private init(anyOf detectors: [Endpoint], monitoring: Connector.Monitoring, replacing former: Connector?)
+        throws(ZeroMQError)
+    {
         let context = try Context()
         let socket = try Socket(.dealer, in: context)
         try socket.set(.linger, to: 0)
@@ -33,19 +43,24 @@ package struct ControlClient: ~Copyable {
         try socket.set(.immediate, to: 1)
         try socket.apply(.client)
         try socket.setMaximumMessageSize(Self.maximumSize)
-        let connector = try Connector(of: socket, to: [detectors[0]], monitoring: .forNames, in: context)
+        let connector = try Connector(
+            of: socket, to: [detectors[0]], monitoring: monitoring, in: context, replacing: former)
         _ = poller.add(socket)
         poller.add(connector)
         self.connector = connector
         self.detectors = detectors
+        self.monitoring = monitoring
         self.socket = socket
     }
 
     /// A client of a single detector connects anew.
     package mutating func turnToNextDetector() throws(ZeroMQError) {
-        needsConnection = false
-        guard detectors.count > 1 else { return try connector.reconnect(socket) }
-        var next = try ControlClient(anyOf: detectors.dropFirst() + [endpoint])
+        try connectAnew(to: detectors.dropFirst() + [endpoint])
+    }
+
+    /// It takes a new socket. libzmq closes a connection in the background, and would still accept a request for it meanwhile.
+    private mutating func connectAnew(to detectors: [Endpoint]) throws(ZeroMQError) {
+        var next = try ControlClient(anyOf: detectors, monitoring: monitoring, replacing: connector)
         next.lastID = lastID
         next.onDelay = onDelay
         self = next
@@ -111,6 +126,8 @@ package struct ControlClient: ~Copyable {
         var frame: ControlFrame
         var start: Instant
         var timeout: Duration
+        /// The last closing of a connection before the request left.
+        var earlierClosing: ContinuousClock.Instant?
         var end: Instant { start + timeout }
     }
 
@@ -118,10 +135,11 @@ package struct ControlClient: ~Copyable {
     /// - Returns: The request with its ID.
     private mutating func send(_ request: ControlFrame, within timeout: Duration) throws -> SentRequest {
         if needsConnection { try turnToNextDetector() }
+        try connector.advance(socket)
         lastID += 1
         var request = request
         request.id = lastID
-        let sent = SentRequest(frame: request, start: MonotonicClock.now, timeout: timeout)
+        var sent = SentRequest(frame: request, start: MonotonicClock.now, timeout: timeout)
         let json = try WireJSON.encode(request)
         // Only the detector that gave a cursor can continue a list. `members` also sends the epoch, so any detector can answer it.
         let mayTurn = detectors.count > 1 && (request.cursor ?? 0 == 0 || request.epoch != nil)
@@ -131,6 +149,7 @@ package struct ControlClient: ~Copyable {
             if try send(json, of: sent, until: end) { break }
             try turnToNextDetector()
         }
+        sent.earlierClosing = connector.lastClosing
         return sent
     }
 
@@ -147,7 +166,7 @@ package struct ControlClient: ~Copyable {
             let trial = TrialHandshake(as: .dealer, with: endpoint, within: endOfTrial - now)
             guard trial != .unknown, MonotonicClock.now < request.end else { continue }
             if try socket.send([json]) { break }
-            try connector.reconnect(socket)  // libzmq gives up after some failed handshakes
+            try connectAnew(to: detectors)  // libzmq gives up after some failed handshakes
             if case .failed(let failure) = trial { throw failure }
         }
         return true
@@ -196,6 +215,10 @@ package struct ControlClient: ~Copyable {
                 throw reply.error
                     ?? ControlError(.malformed, "invalid reply from \(endpoint): it has neither an answer nor an error")
             }
+            if monitoring == .always, connector.lastClosing != request.earlierClosing {
+                needsConnection = true
+                throw ConnectionClosed(endpoint: endpoint)
+            }
             try wait(for: request)
         }
     }
@@ -215,6 +238,12 @@ package struct ControlClient: ~Copyable {
 
 /// The part of a reply that is the same for all requests.
 private struct Identified: Decodable { var id: Int64? }
+
+/// The connection closed while a request waited for its answer.
+struct ConnectionClosed: Error, CustomStringConvertible {
+    let endpoint: Endpoint
+    var description: String { "no answer from \(endpoint): it closed the connection" }
+}
 
 /// The service did not answer in time.
 public struct NoAnswer: Error, Hashable, Sendable, CustomStringConvertible {

@@ -19,7 +19,7 @@ package struct MemberSubscriber: ~Copyable {
 
     /// - Parameter detectors: Their endpoints for requests; at least one.
     package init(_ membership: Membership, at detectors: [Endpoint]) throws(ZeroMQError) {
-        client = try ControlClient(anyOf: detectors)
+        client = try ControlClient(anyOf: detectors, monitoring: .always)
         self.membership = membership
         detectorCount = detectors.count
     }
@@ -39,6 +39,9 @@ package struct MemberSubscriber: ~Copyable {
         } catch let error as NoAnswer {
             refusalsInRow = 0
             return membership.noteSilence("\(error)")
+        } catch let error as ConnectionClosed {
+            refusalsInRow = 0
+            return try retry(after: error)
         } catch let error as HandshakeFailure {
             return try retry(after: error)
         } catch let error as ControlError {
