@@ -5,10 +5,11 @@ import functools
 import logging
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
+from ._endpoints import refusal
 from ._host import endings
 from ._own_pauses import end_pause, is_paused
 from ._runner import Runner, log_about
@@ -84,6 +85,10 @@ class Life:
         return self._runner.plan.incarnation
 
     def wait_until_known(self, seconds: float) -> bool:
+        plan = self._runner.plan
+        if all(refusal(plan.name, [endpoint]) for endpoint in plan.endpoints):
+            time.sleep(min(seconds, _TIME_TO_LEAVE))  # the caller may try again in a loop
+            return False
         end = time.monotonic() + seconds
         while True:
             now = time.monotonic()
@@ -95,6 +100,10 @@ class Life:
 
     def command(self, line: bytes) -> None:
         self._runner.command(line)
+
+    def set_labels(self, labels: Mapping[str, str]) -> None:
+        if self.is_running:
+            self._runner.set_labels(labels)
 
     def end(self, ending: Ending, reason: str = "", *, is_final: bool = False) -> None:
         """The first call decides. It does not wait for the last frames to leave. No failure of the process revokes a final goodbye."""

@@ -1,10 +1,11 @@
 """What tells a detector that this process is up."""
+import dataclasses
 import logging
 import math
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from types import TracebackType
+from types import MappingProxyType, TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
 from . import _sigterm
@@ -57,11 +58,28 @@ class Publisher:
         """The number of this start, as `Member.incarnation` has it."""
         return self._life.incarnation
 
+    @property
+    def labels(self) -> Mapping[str, str]:
+        """What the node announces about itself at present."""
+        return MappingProxyType(self._plan.labels)
+
+    def set_labels(self, labels: Mapping[str, str]) -> None:
+        """Replaces all labels, and sends them at once. The node stays the same member, and subscribers get `updated`.
+
+        Raises:
+            ValueError: If the labels are too long. The node then keeps its labels.
+        """
+        labels = dict(labels)
+        Announcement(self._plan.group, self._plan.node, labels)  # raises here, and not in the sender
+        self._life.set_labels(labels)
+        self._plan = dataclasses.replace(self._plan, labels=labels)
+
     def wait_until_known(self, timeout: float = 5.0) -> bool:
         """Waits until a heartbeat has gone to a connected detector, so that a crash from now on is reported.
 
         It also lets the second of the start pass, so that a successor has another incarnation. It returns False if no detector has got
-        a heartbeat within `timeout` seconds. Heartbeats go on in any case. In a coroutine, use `asyncio.to_thread`.
+        a heartbeat within `timeout` seconds, or if the machine's invitation does not cover the node.
+        Heartbeats go on in any case. In a coroutine, use `asyncio.to_thread`.
         """
         if not timeout >= 0:
             raise ValueError(f"timeout must be at least 0 seconds, found {timeout!r}")

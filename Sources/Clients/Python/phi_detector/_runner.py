@@ -16,18 +16,19 @@ import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from . import _sigterm
 from ._core.messages import parse_object
 from ._errors import Error
 from ._host.threads import leave_signals_to_the_program, real_ident, start_real_thread
 from ._owner import Owner
-from ._sender import Ending, Plan, Sender, end_command
+from ._sender import Ending, Plan, Sender, end_command, labels_command
 
 _FLAGS = socket.MSG_DONTWAIT | getattr(socket, "MSG_NOSIGNAL", 0)
 _START_TIMEOUT = 60.0  # s
 _RESTART_PAUSE = 0.2  # s; it doubles while children end again and again
+_LABELS_TIME = 5.0  # s for a sender to make room for new labels
 _LOG_TIME = 1.0  # s for the last messages of a sender that has ended
 # A service manager signals all processes of a service, and the child must outlast its parent's shutdown.
 _CHILD_PROGRAM = """import sys
@@ -67,10 +68,21 @@ class Runner:
         reports = self._start_child() if has_child else self._start_thread()
         threading.Thread(target=self._follow, args=(reports, real_ident()), name="phi-log", daemon=True).start()
 
-    def command(self, line: bytes) -> None:
-        """Never waits. A sender that has ended, or has not read thousands of lines, misses it."""
+    def command(self, line: bytes) -> bool:
+        """Never waits. A sender that has ended, or has not read thousands of lines, misses it. The result is then False."""
         with contextlib.suppress(OSError):
             self._commands.send(line, _FLAGS)
+            return True
+        return False
+
+    def set_labels(self, labels: Mapping[str, str]) -> None:
+        """No later command makes up for this one, so it waits if the sender is behind."""
+        end = time.monotonic() + _LABELS_TIME
+        while not self.command(labels_command(labels)) and not self._has_sender_ended():
+            if time.monotonic() > end:
+                raise Error(f"the labels of {self.plan.name} are unchanged, because its sender does not respond")
+            time.sleep(0.002)
+        self.plan = dataclasses.replace(self.plan, labels=labels)
 
     def end(self, ending: Ending, reason: str) -> None:
         self._is_ending = True

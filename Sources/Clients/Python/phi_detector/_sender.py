@@ -1,6 +1,6 @@
 """The loop that sends a node's frames, on a thread or in a child process.
 
-The owner writes lines to a socket: `PROGRESS`, `LOOP_TURN`, or a JSON object to end the node. If the socket closes, the node falls silent.
+The owner writes lines to a socket: `PROGRESS`, `LOOP_TURN`, new labels, or a JSON object to end the node. If the socket closes, the node falls silent.
 """
 import _socket
 import contextlib
@@ -25,6 +25,7 @@ from ._owner import Owner
 PROGRESS = b"\n"
 #: The event loop runs.
 LOOP_TURN = b"loop\n"
+_LABELS = b"labels "
 _CLEANUP_TIME = 5.0  # s
 #: Seconds before the first connection. A node that is made only to decorate a function is withdrawn in this time.
 _START_DELAY = 0.05
@@ -46,6 +47,10 @@ class Ending(enum.Enum):
 
 def end_command(ending: Ending, reason: str) -> bytes:
     return json.dumps({"ending": ending.value, "reason": reason[:MAX_REASON]}).encode() + b"\n"
+
+
+def labels_command(labels: Mapping[str, str]) -> bytes:
+    return _LABELS + json.dumps(dict(labels)).encode() + b"\n"
 
 
 @dataclass(frozen=True)
@@ -74,7 +79,7 @@ class Sender:
     def __init__(self, plan: Plan, commands: _socket.socket, owner: Owner) -> None:
         announcement = Announcement(plan.group, plan.node, plan.labels)
         self._start = time.monotonic()
-        self._incarnation = plan.incarnation
+        self._plan = plan
         self._commands = commands
         self._owner = owner
         commands.setblocking(False)
@@ -115,7 +120,7 @@ class Sender:
                 detector.connection.close(0 if self._report is None else LINGER)
             self._owner.note_subscribed(False)
         # A successor that started within the same second would have the same incarnation, and detectors would discard its frames.
-        if self._report is not None and self._is_subscribed and 0 < (rest := self._incarnation + 1 - time.time()) <= 2:
+        if self._report is not None and self._is_subscribed and 0 < (rest := self._plan.incarnation + 1 - time.time()) <= 2:
             real_sleep(rest)
 
     def _advance(self) -> float:
@@ -130,6 +135,8 @@ class Sender:
             if not self._is_known and any(detector.prefixes for detector in self._detectors):
                 self._is_known = True
                 self._owner.note_known()
+        elif frame:
+            self._pacing.note_unsent()
         if self._is_subscribed != any(detector.prefixes for detector in self._detectors):
             self._is_subscribed = not self._is_subscribed
             self._owner.note_subscribed(self._is_subscribed)
@@ -166,6 +173,8 @@ class Sender:
             self._work.feed(now)
         if LOOP_TURN.strip() in lines:
             self._loop.feed(now)
+        if labels := [line.removeprefix(_LABELS) for line in lines if line.startswith(_LABELS)]:
+            self._pacing.relabel(Announcement(self._plan.group, self._plan.node, parse_object(labels[-1])))
         # The first command to end decides.
         if command := next((parse_object(line) for line in lines if line.startswith(b"{")), None):
             self._report = self._last_word(Ending(command["ending"]), now)

@@ -120,3 +120,14 @@ def test_a_sender_that_replaces_another_sends_nothing_before_the_next_step():
     assert node.frame(0) is None and node.wake_up(0) == math.inf
     node.note_progress()
     assert sequence(node.frame(1)) == 0
+
+
+def test_new_labels_do_not_wait_with_the_copy_for_a_subscriber():
+    node = pacing(Rhythm(1))
+    node.frame(0)
+    node.note_progress()
+    node.frame(600)
+    node.note_subscription(800)
+    assert node.frame(800) is None
+    node.relabel(Announcement("g", "n", {"state": "draining"}))
+    assert b"draining" in node.frame(801)

@@ -125,12 +125,23 @@ class Pacing:
         self._timing = timing
         self._beat = Heartbeat(timing.announced_interval, incarnation, sequence=-1, sent=0)
         self._repetitions = Repetitions()
+        self._relabellings = Repetitions()
         self._long_until = math.inf
         self._next_announcement = -math.inf
 
     def note_subscription(self, now: float) -> None:
         self._long_until = now + ANNOUNCEMENT_INTERVAL
         self._repetitions.is_requested = True
+
+    def relabel(self, announcement: Announcement) -> None:
+        """New labels leave at once, in a copy of the last heartbeat. The next heartbeat has them too, in case that copy is lost."""
+        self._announcement = announcement
+        self._next_announcement = -math.inf
+        self._relabellings.is_requested = True
+
+    def note_unsent(self) -> None:
+        """The last frame was held back. It may have had new labels."""
+        self._next_announcement = -math.inf
 
     def note_progress(self) -> None:
         self._timing.note_progress()
@@ -149,10 +160,12 @@ class Pacing:
             if is_long:
                 self._next_announcement = now + ANNOUNCEMENT_INTERVAL
             self._repetitions.is_requested = False
+            self._relabellings.is_requested = False
             return self._announcement.frame(self._beat, is_long=is_long)
         if now >= self._copy_due(now):
             # With the same number and send time: a detector that has it learns nothing from it.
             self._repetitions.serve(now)
+            self._relabellings.serve(now)
             return self._announcement.frame(self._beat)
         return None
 
@@ -165,4 +178,7 @@ class Pacing:
         return [*frames, self._announcement.frame(last)]
 
     def _copy_due(self, now: float) -> float:
-        return max(self._repetitions.due, self._timing.earliest_copy(now)) if self._beat.sequence >= 0 else math.inf
+        if self._beat.sequence < 0:
+            return math.inf
+        for_subscriber = max(self._repetitions.due, self._timing.earliest_copy(now))
+        return min(for_subscriber, self._relabellings.due)
