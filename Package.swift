@@ -86,7 +86,7 @@ let clients: [Target] = [
         .clients, "PhiClient", ["PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiZeroMQ"],
         folder: "PhiClient",
         settings: .computing),
-    .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
+    .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .logging, .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle], folder: "PhiClientLifecycle"),
     .module(
         .clients, "PhiEventHooks",
@@ -150,8 +150,7 @@ let services: [Target] = [
         .services, "PhiReceivingService",
         [
             "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform", "PhiRoles",
-            "PhiZeroMQ", .logging,
-            .serviceLifecycle,
+            "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiConfiguration",
@@ -172,16 +171,14 @@ let services: [Target] = [
             "PhiAccrual", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation", "PhiEventLoop",
             "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
             "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiStateStore", "PhiTuning", "PhiZeroMQ", .deque,
-            .heap, .logging,
-            .serviceLifecycle,
+            .heap, .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiDetectorHTTP",
         [
-            "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
-            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiRoles", .httpTypes,
-            .hummingbird, .logging, .nioCore,
-            .nioHTTPTypes, .nioPosix,
+            "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiClient", "PhiConfiguration", "PhiDetectorService",
+            "PhiEvaluation", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiRoles",
+            .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTPTypes, .nioPosix,
         ], exclude: ["Page"], plugins: ["PhiEmbedPage"]),
     .module(
         .services, "PhiDetectorCluster",
@@ -189,15 +186,13 @@ let services: [Target] = [
             "HeartbeatPublisher", "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiCurl", "PhiDetectorService",
             "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications",
             "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore", .deque,
-            .logging,
-            .serviceLifecycle,
+            .logging, .serviceLifecycle,
         ], settings: .computing),
     .module(
         .services, "PhiHeartbeatRelay",
         [
             "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiZeroMQ",
-            .logging,
-            .serviceLifecycle,
+            .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiProber",
@@ -220,8 +215,7 @@ let programs: [Target] = [
         .programs, "PhiCommandSupport",
         [
             "PhiBasics", "PhiChildProcesses", "PhiEventLoop", "PhiInvitations", "PhiPlatform", "PhiPlatformFoundation",
-            "PhiZeroMQ",
-            .argumentParser, .unixSignals,
+            "PhiZeroMQ", .argumentParser, .unixSignals,
         ]),
     .module(
         .programs, "PhiNodeCommands",
@@ -402,7 +396,8 @@ let package = Package(
     // With `traits: []`, a package that uses PhiAccrual, HeartbeatPublisher, or PhiClient fetches no other package.
     traits: [
         .default(enabledTraits: ["Full"]),
-        .trait(name: "Full", description: "The packages that the programs and the two Lifecycle libraries need."),
+        .trait(name: "Lifecycle", description: "The packages that the two Lifecycle libraries need."),
+        .trait(name: "Full", description: "The packages that the programs need.", enabledTraits: ["Lifecycle"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
@@ -515,8 +510,8 @@ extension [SwiftSetting] {
 }
 
 extension Target.Dependency {
-    private static func fetched(_ product: String, from package: String) -> Self {
-        .product(name: product, package: package, condition: .when(traits: ["Full"]))
+    private static func fetched(_ product: String, from package: String, trait: String = "Full") -> Self {
+        .product(name: product, package: package, condition: .when(traits: [trait]))
     }
 
     static var argumentParser: Self { .fetched("ArgumentParser", from: "swift-argument-parser") }
@@ -524,12 +519,14 @@ extension Target.Dependency {
     static var heap: Self { .fetched("HeapModule", from: "swift-collections") }
     static var httpTypes: Self { .fetched("HTTPTypes", from: "swift-http-types") }
     static var hummingbird: Self { .fetched("HummingbirdCore", from: "hummingbird") }
-    static var logging: Self { .fetched("Logging", from: "swift-log") }
+    static var logging: Self { .fetched("Logging", from: "swift-log", trait: "Lifecycle") }
     static var nioCore: Self { .fetched("NIOCore", from: "swift-nio") }
     static var nioEmbedded: Self { .fetched("NIOEmbedded", from: "swift-nio") }
     static var nioHTTPTypes: Self { .fetched("NIOHTTPTypes", from: "swift-nio-extras") }
     static var nioPosix: Self { .fetched("NIOPosix", from: "swift-nio") }
     static var ordered: Self { .fetched("OrderedCollections", from: "swift-collections") }
-    static var serviceLifecycle: Self { .fetched("ServiceLifecycle", from: "swift-service-lifecycle") }
-    static var unixSignals: Self { .fetched("UnixSignals", from: "swift-service-lifecycle") }
+    static var serviceLifecycle: Self {
+        .fetched("ServiceLifecycle", from: "swift-service-lifecycle", trait: "Lifecycle")
+    }
+    static var unixSignals: Self { .fetched("UnixSignals", from: "swift-service-lifecycle", trait: "Lifecycle") }
 }

@@ -4,18 +4,24 @@ import PhiZeroMQ
 
 /// Finds a socket of the detector in the order that all clients share: options, variables, the invitation, and this machine.
 package struct DetectorSearch: Sendable {
-    private let socket: DetectorSocket
-    private let node: NodeIdentity?
-    private let note: @Sendable (String) -> Void
+    /// Returns the value of an environment variable.
+    package typealias Variables = @Sendable (String) -> String?
+
+    let socket: DetectorSocket
+    let node: NodeIdentity?
+    let variables: Variables
+    let note: @Sendable (String) -> Void
 
     /// - Parameters:
     ///   - node: It chooses among several invitations for nodes.
     ///   - note: Learns why the search ends at this machine although it has joined a detector.
     package init(
-        for socket: DetectorSocket, node: NodeIdentity? = nil, note: @escaping @Sendable (String) -> Void = { _ in }
+        for socket: DetectorSocket, node: NodeIdentity? = nil, note: @escaping @Sendable (String) -> Void = { _ in },
+        variables: @escaping Variables = environmentValue
     ) {
         self.socket = socket
         self.node = node
+        self.variables = variables
         self.note = note
     }
 
@@ -26,8 +32,8 @@ package struct DetectorSearch: Sendable {
     package func endpoints(given: [Endpoint] = [], beside: Endpoint? = nil) throws(InvalidInvitation) -> [Endpoint] {
         guard given.isEmpty else { return given.map(completed) }
         if let derived = beside.flatMap(neighbour) { return [derived] }
-        if case let named = Self.endpoints(inVariableOf: socket), !named.isEmpty { return named.map(completed) }
-        let other = beside ?? (socket == .heartbeats ? nil : Self.endpoints(inVariableOf: otherSocket).first)
+        if case let named = endpoints(inVariableOf: socket), !named.isEmpty { return named.map(completed) }
+        let other = beside ?? (socket == .heartbeats ? nil : endpoints(inVariableOf: otherSocket).first)
         // If the other socket is named, this one must not come from an invitation, which may be to another detector.
         if let other { return [neighbour(of: other) ?? DetectorAddress.local.endpoint(socket)] }
         let invited = try invitation {
@@ -57,7 +63,7 @@ package struct DetectorSearch: Sendable {
             let fitting = invitations.filter { $0.sockets.contains(socket) }
             return fitting.isEmpty ? nil : fitting
         }
-        if let text = environmentValue(InvitationFile.variable)?.trimmedSetting, !text.isEmpty {
+        if let text = variables(InvitationFile.variable)?.trimmedSetting, !text.isEmpty {
             guard text != "none" else { return [] }
             let isToken = text.contains(Invitation.prefix) && (!text.contains("/") || text.contains("phi join "))
             let named = try isToken ? [Invitation(parsing: text)] : InvitationFile(path: text.expandingHome).read()
@@ -79,7 +85,7 @@ package struct DetectorSearch: Sendable {
 
     private var otherSocket: DetectorSocket { socket == .events ? .control : .events }
 
-    private func completed(_ endpoint: Endpoint) -> Endpoint {
+    func completed(_ endpoint: Endpoint) -> Endpoint {
         DetectorAddress(endpoint.address, of: socket)?.endpoint(socket) ?? endpoint
     }
 
@@ -90,11 +96,11 @@ package struct DetectorSearch: Sendable {
     }
 
     /// The variables also tell a detector what to bind, so they may have wildcards.
-    private static func endpoints(inVariableOf socket: DetectorSocket) -> [Endpoint] {
+    private func endpoints(inVariableOf socket: DetectorSocket) -> [Endpoint] {
         let wildcards = [
             "tcp://*:": "tcp://127.0.0.1:", "tcp://0.0.0.0:": "tcp://127.0.0.1:", "tcp://[::]:": "tcp://[::1]:",
         ]
-        var text = environmentValue(socket.variable)?.trimmedSetting ?? ""
+        var text = variables(socket.variable)?.trimmedSetting ?? ""
         // A detector also reads a list in YAML's brackets.
         if text.hasPrefix("["), text.contains("://") {
             text = text.dropFirst().dropLast().filter { !"'\"".contains($0) }
@@ -103,47 +109,6 @@ package struct DetectorSearch: Sendable {
             item.contains("://")
                 ? [Endpoint(item)] : item.split { $0 == "," || $0.isWhitespace }.map { Endpoint(String($0)) }
         }
-    }
-}
-
-extension Endpoint {
-    /// Finds the detector as the command `phi` does: by the variables, by the file of `phi join`, or on this machine.
-    ///
-    /// The variables are `PHI_HEARTBEATS`, `PHI_EVENTS`, `PHI_CONTROL`, `PHI_KEY`, `PHI_SERVER_KEY`, `PHI_INSECURE`, and
-    /// `PHI_INVITATION`. If there are several endpoints, this is the first.
-    ///
-    /// - Throws: `InvalidInvitation` or `InvalidKey`.
-    public static func ofDetector(_ socket: DetectorSocket) throws -> Endpoint { try ofAllDetectors(socket)[0] }
-
-    /// The same for all detectors of a cluster. A node must send its heartbeats to each of them.
-    public static func ofAllDetectors(_ socket: DetectorSocket) throws -> [Endpoint] { try found(socket, node: nil) }
-
-    /// Where this node sends its heartbeats. If the machine has joined several times, it takes the invitation that covers the node.
-    public static func ofAllDetectors(group: String, node: String) throws -> [Endpoint] {
-        try found(.heartbeats, node: NodeIdentity(group: group, name: node))
-    }
-
-    private static func found(_ socket: DetectorSocket, node: NodeIdentity?) throws -> [Endpoint] {
-        let search = DetectorSearch(for: socket, node: node) {
-            _ = writeAll(Array("phi: \($0)\n".utf8), to: STDERR_FILENO)
-        }
-        return try search.endpoints().map { try secured($0, by: search) }
-    }
-
-    private static func secured(_ endpoint: Endpoint, by search: DetectorSearch) throws -> Endpoint {
-        if let file = environmentValue("PHI_KEY")?.trimmedSetting, !file.isEmpty, file.asFlag != false {
-            guard let server = environmentValue("PHI_SERVER_KEY") else {
-                throw InvalidInvitation("PHI_KEY needs PHI_SERVER_KEY")
-            }
-            return endpoint.with(
-                .keys(
-                    try CurveSecretKey(contentsOfFile: file.expandingHome),
-                    server: try CurvePublicKey(textOrFile: server)))
-        }
-        let isInsecure = environmentValue("PHI_INSECURE")?.asFlag == true
-        return endpoint.with(
-            try search.invitation(for: endpoint, isInsecure: isInsecure)?.security
-                ?? (isInsecure ? .insecure : .localOnly))
     }
 }
 

@@ -5,27 +5,6 @@ import PhiPlatform
 import PhiZeroMQ
 import Synchronization
 
-/// What the publisher's thread and its owner tell each other.
-final class PublisherState: Sendable {
-    /// The last message of the publisher; nil if it falls silent. The caller that stops it decides.
-    let lastReport = Mutex<Heartbeat.Report?>(nil)
-    /// What its goodbye announces; nil if the node leaves for good.
-    let absence = Mutex<Duration?>(nil)
-    let isSubscribed = Atomic<Bool>(false)
-    /// When a heartbeat first went to a detector that had subscribed, in nanoseconds; `.max` before that.
-    let firstDelivery = Atomic<Int64>(.max)
-    private let lastPulse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
-    private let pulseTimeout: Int64?  // ns
-
-    init(pulseTimeout: Duration?) { self.pulseTimeout = pulseTimeout?.nanoseconds }
-
-    func pulse() { lastPulse.store(MonotonicClock.now.nanoseconds, ordering: .relaxed) }
-    /// Whether the application said lately enough that it works.
-    func isWorking(at now: Int64) -> Bool {
-        pulseTimeout.map { now.subtractingSaturated(lastPulse.load(ordering: .relaxed)) <= $0 } ?? true
-    }
-}
-
 /// Sends one node's heartbeats at the instants of its schedule.
 ///
 /// When a detector subscribes, the heartbeat of the present slot is sent again, with the same number and send time. Detectors
@@ -36,7 +15,9 @@ struct HeartbeatLoop: ~Copyable {
     /// Ends the heartbeats when it is signalled.
     private let end: WakeUp
     private let state: PublisherState
-    private let announcement: NodeAnnouncement
+    private var announcement: NodeAnnouncement
+    private let relabellingSlot: Int
+    private var reception: Reception
     /// Of the present slot.
     private var beat: Heartbeat
     /// Whether the present slot has a heartbeat: the application worked when it began.
@@ -48,15 +29,20 @@ struct HeartbeatLoop: ~Copyable {
     private static let startingTime: Duration = .seconds(2)
 
     init(
-        _ first: Heartbeat, announcing announcement: NodeAnnouncement, through sender: consuming HeartbeatSender,
+        _ first: Heartbeat, reception: Reception, through sender: consuming HeartbeatSender,
         sharing state: PublisherState, until end: WakeUp, timer: consuming DeadlineTimer
     ) {
         var loop = EventLoop(until: end, timer: timer)
         sender.add(to: &loop)
+        relabellingSlot = loop.add(fileDescriptor: state.relabelling.fileDescriptor)
         self.loop = loop
         self.sender = sender
         schedule = HeartbeatSchedule(start: MonotonicClock.now, interval: .nanoseconds(first.announcedInterval))
-        (beat, self.announcement, self.state, self.end) = (first, announcement, state, end)
+        announcement = state.announcement.withLock { $0 }
+        beat = first
+        self.reception = reception
+        self.state = state
+        self.end = end
     }
 
     /// - Parameter hasClockIncarnation: Whether the incarnation is the Unix time of the start.
@@ -66,30 +52,32 @@ struct HeartbeatLoop: ~Copyable {
             try loop.wait(until: nextWakeUp)
             if !loop.isStopped { try sendDue() }
         }
-        guard let report = state.lastReport.withLock({ $0 }) else { return }
-        try waitForSubscribers(atMost: report == .failed ? .seconds(1) : .milliseconds(400))
+        guard let last = state.lastWord.withLock({ $0 }) else { return }
+        readLabels()
+        try waitForSubscribers(atMost: last.report == .failed ? .seconds(1) : .milliseconds(400))
+        noteReception(at: MonotonicClock.now)
+        if let warning = reception.takeWarning() { state.log.append(warning) }
         if sender.repetitions.cancel(), isSent { try sender.send(beat, announcing: announcement) }
         try sender.lingerOnClose()
-        if let time = state.absence.withLock({ $0 }) {
-            var reason = FailureReason("it restarts", of: announcement.identity)
-            reason.backWithin = time
-            try sender.send(reason)
-        }
+        if let reason = last.reason { try sender.send(reason) }
         (beat.sequence, beat.sent) = (beat.sequence &+ 1, MonotonicClock.now.nanoseconds)
-        beat.report = report
+        beat.report = last.report
         try sender.send(beat, announcing: announcement)
         if hasClockIncarnation, sender.hasSubscribers { outlastIncarnation() }
     }
 
     private var nextWakeUp: Instant? {
-        let instant = min(schedule.nextSlotStart, sender.repetitions.due ?? schedule.nextSlotStart)
+        var instant = schedule.nextSlotStart
+        if let due = sender.repetitions.due { instant = min(instant, due) }
+        if let due = reception.warningDue { instant = min(instant, due) }
         return instant.nanoseconds == .max ? nil : instant
     }
 
     private mutating func sendDue() throws {
         let now = MonotonicClock.now
         try sender.update(at: now.nanoseconds)
-        state.isSubscribed.store(sender.hasSubscribers(for: beat.key), ordering: .relaxed)
+        noteReception(at: now)
+        if loop.isReadable(relabellingSlot) { readLabels() }
         if let sequence = schedule.takeDueSequence(at: now) {
             try beginSlot(sequence, at: now.nanoseconds)
         } else if sender.repetitions.admit(at: now), isSent, state.isWorking(at: now.nanoseconds) {
@@ -98,6 +86,24 @@ struct HeartbeatLoop: ~Copyable {
             return
         }
         if isSent, sender.hasSubscribers(for: beat.key) { state.firstDelivery.min(now.nanoseconds, ordering: .relaxed) }
+    }
+
+    private mutating func noteReception(at now: Instant) {
+        let isSubscribed = sender.hasSubscribers(for: beat.key)
+        state.isSubscribed.store(isSubscribed, ordering: .relaxed)
+        guard let message = reception.update(isHeard: isSubscribed && state.refusal == nil, at: now) else { return }
+        state.log.append(message)
+        state.log.deliverInBackground()
+    }
+
+    /// New labels leave at once, in a copy of the last heartbeat. The next heartbeat has them too, in case that copy is lost.
+    private mutating func readLabels() {
+        state.relabelling.clear()
+        let present = state.announcement.withLock { $0 }
+        guard present != announcement else { return }
+        announcement = present
+        nextAnnouncement = .min
+        sender.repetitions.request()
     }
 
     private mutating func beginSlot(_ sequence: UInt32, at now: Int64) throws {

@@ -1,14 +1,14 @@
 import PhiBasics
 import PhiEventLoop
 import PhiHeartbeatFormat
+import PhiInvitations
 import PhiPlatform
 import PhiZeroMQ
 
 /// Publishes one node's heartbeats from its own thread, and never blocks the application.
 ///
 /// ```swift
-/// let publisher = try HeartbeatPublisher(
-///     group: "edge", node: "edge-1", to: ["tcp://127.0.0.1:7710"], every: .seconds(1))
+/// let publisher = try HeartbeatPublisher(group: "edge", node: "edge-1")
 /// // … the application's work …
 /// publisher.leave()
 /// ```
@@ -23,7 +23,7 @@ public final class HeartbeatPublisher: Sendable {
         public var labels: [String: String] = [:]
         /// Spacing of heartbeats: above 0.
         public var interval: Duration
-        /// Detectors to connect to.
+        /// Detectors to connect to. If this and `bind` are empty, the node finds its detectors as the command `phi` does.
         public var connect: [Endpoint] = []
         /// Endpoints to bind, for detectors that connect to their nodes.
         public var bind: [Endpoint] = []
@@ -39,6 +39,8 @@ public final class HeartbeatPublisher: Sendable {
         }
     }
 
+    /// The node’s group and name.
+    public let identity: NodeIdentity
     /// The bound endpoints, with wildcards resolved.
     public let boundEndpoints: [Endpoint]
     /// Number of this start.
@@ -47,28 +49,39 @@ public final class HeartbeatPublisher: Sendable {
     private let state: PublisherState
     private let thread: SocketThread
 
+    /// A refusal is known at once, but its warning waits so that the program can call `log(to:)` first.
+    private static let timeToSetHook = Duration.milliseconds(250)
+
     /// Starts publishing. A detector gets a heartbeat as soon as it is connected, whatever the interval.
-    /// - Throws: `InvalidName`, `LabelsTooLong`, `InvalidInterval` (also for the pulse timeout), `NoEndpoint`, or `ZeroMQError` if an endpoint cannot be used.
+    /// - Throws: `InvalidName`, `LabelsTooLong`, `InvalidInterval` (also for the pulse timeout), or `ZeroMQError` if an endpoint cannot be used.
     public init(_ configuration: Configuration) throws {
         let interval = configuration.interval.nanoseconds
         guard interval > 0 else { throw InvalidInterval(interval: configuration.interval) }
         if let time = configuration.pulseTimeout, time <= .zero { throw InvalidInterval(interval: time) }
-        guard !configuration.connect.isEmpty || !configuration.bind.isEmpty else { throw NoEndpoint() }
+        let search = DetectorSearch(for: .heartbeats, node: configuration.identity, note: printWarning)
+        let onlyBinds = configuration.connect.isEmpty && !configuration.bind.isEmpty
+        let detectors = onlyBinds ? [] : search.connections(given: configuration.connect)
+        let refusals = (detectors + configuration.bind).map(search.refusal)
+        let refusal = refusals.contains(nil) ? nil : refusals[0]
         let announcement = try NodeAnnouncement(identity: configuration.identity, labels: configuration.labels)
         let incarnation =
             configuration.incarnation ?? UInt32(truncatingIfNeeded: WallClock.now / 1_000_000_000)
         let sender = try HeartbeatSender(
-            connect: configuration.connect, bind: configuration.bind, interval: configuration.interval)
+            connect: detectors, bind: configuration.bind, interval: configuration.interval)
         boundEndpoints = sender.boundEndpoints
         self.incarnation = incarnation
-        let (end, state) = (try WakeUp(), PublisherState(pulseTimeout: configuration.pulseTimeout))
-        (self.end, self.state) = (end, state)
+        identity = configuration.identity
+        end = try WakeUp()
+        state = try PublisherState(announcement, pulseTimeout: configuration.pulseTimeout, refusal: refusal)
+        let reception = Reception(
+            problem: refusal ?? (detectors + sender.boundEndpoints).noDetectorSentence,
+            patience: refusal == nil ? .seconds(3) : Self.timeToSetHook)
         let beat = Heartbeat(
             key: NodeKey(of: configuration.identity), incarnation: incarnation, sequence: 0, sent: 0,
             announcedInterval: interval)
         let timer = try DeadlineTimer()
         let loop = HeartbeatLoop(
-            beat, announcing: announcement, through: sender, sharing: state, until: end, timer: timer)
+            beat, reception: reception, through: sender, sharing: state, until: end, timer: timer)
         thread = try SocketThread(name: "phi-beat", owning: loop) { loop in
             var loop = loop
             // An error here means that the context was shut down, so no peer is left to send to.
@@ -76,15 +89,51 @@ public final class HeartbeatPublisher: Sendable {
         }
     }
 
-    /// Starts publishing to the detectors at these endpoints.
-    /// - Throws: As `init(_:)`.
-    public convenience init(group: String, node: String, to endpoints: [Endpoint], every interval: Duration) throws {
+    /// Starts publishing.
+    ///
+    /// - Parameters:
+    ///   - endpoints: By default, the node finds its detectors as the command `phi` does.
+    ///   - labels: Describe the node, such as its address.
+    ///   - pulseTimeout: As in `Configuration`.
+    /// - Throws: As `init(_:)`, and `NoEndpoint` if the list of endpoints is empty.
+    public convenience init(
+        group: String, node: String, to endpoints: [Endpoint]? = nil, every interval: Duration = .seconds(1),
+        labels: [String: String] = [:], pulseTimeout: Duration? = nil
+    ) throws {
+        guard endpoints != [] else { throw NoEndpoint() }
         var configuration = Configuration(identity: try NodeIdentity(group: group, name: node), interval: interval)
-        configuration.connect = endpoints
+        configuration.connect = endpoints ?? []
+        configuration.labels = labels
+        configuration.pulseTimeout = pulseTimeout
         try self.init(configuration)
     }
 
+    /// Starts publishing to the detectors at these endpoints.
+    public convenience init(group: String, node: String, to endpoints: [Endpoint], every interval: Duration) throws {
+        try self.init(group: group, node: node, to: endpoints, every: interval, labels: [:])
+    }
+
     deinit { end.signal() }
+
+    /// What the node announces about itself at present.
+    public var labels: [String: String] { state.announcement.withLock { $0.labels } }
+
+    /// Replaces all labels, and sends them at once. The node stays the same member, and subscribers get `updated`.
+    /// - Throws: `LabelsTooLong`. The node then keeps its labels.
+    public func setLabels(_ labels: [String: String]) throws {
+        let announcement = try NodeAnnouncement(identity: identity, labels: labels)
+        state.announcement.withLock { $0 = announcement }
+        state.relabelling.signal()
+    }
+
+    /// Calls `hook` when no detector has heard the node for three seconds, and when one does again. By default, the warning goes to
+    /// standard error. A slow hook delays no heartbeat.
+    public func log(to hook: @escaping @Sendable (LogMessage) -> Void) { state.log.hook.withLock { $0 = hook } }
+
+    /// Sets the hook, unless the program has chosen one.
+    package func logByDefault(to hook: @escaping @Sendable (LogMessage) -> Void) {
+        state.log.hook.withLock { if $0 == nil { $0 = hook } }
+    }
 
     /// Whether a detector has subscribed to this node. False for long means that none runs at these endpoints, or none that owns its shard.
     public var isSubscribed: Bool { state.isSubscribed.load(ordering: .relaxed) }
@@ -93,10 +142,11 @@ public final class HeartbeatPublisher: Sendable {
     ///
     /// It also lets the second of the start pass, so that a successor has another incarnation. Heartbeats go on in any case.
     ///
-    /// - Returns: False if no detector has got a heartbeat within the time, or before the task was cancelled.
+    /// - Returns: False if no detector has got a heartbeat within the time, or before the task was cancelled. It is also false if the
+    ///   machine’s invitation does not cover the node.
     @discardableResult
     public func waitUntilKnown(within time: Duration = .seconds(5)) async -> Bool {
-        let end = MonotonicClock.now + time
+        let end = endOfWait(within: time)
         while shouldWaitToBeKnown(until: end), (try? await Task.sleep(for: .milliseconds(10))) != nil {}
         return isKnown
     }
@@ -104,14 +154,20 @@ public final class HeartbeatPublisher: Sendable {
     /// Like the asynchronous `waitUntilKnown(within:)`, but it blocks the thread.
     @discardableResult
     public func waitUntilKnown(within time: Duration = .seconds(5)) -> Bool {
-        let end = MonotonicClock.now + time
+        let end = endOfWait(within: time)
         while shouldWaitToBeKnown(until: end) { usleep(10_000) }
         return isKnown
     }
 
+    /// A node that is refused waits only until it has said so.
+    private func endOfWait(within time: Duration) -> Instant {
+        MonotonicClock.now + (state.refusal == nil ? time : min(time, Self.timeToSetHook * 2))
+    }
+
     /// libzmq writes on its own thread, and does not say when it has. So a heartbeat gets some time to leave.
     private var isKnown: Bool {
-        state.firstDelivery.load(ordering: .relaxed) <= (MonotonicClock.now - .milliseconds(50)).nanoseconds
+        guard state.refusal == nil else { return false }
+        return state.firstDelivery.load(ordering: .relaxed) <= (MonotonicClock.now - .milliseconds(50)).nanoseconds
     }
 
     private func shouldWaitToBeKnown(until end: Instant) -> Bool {
@@ -124,26 +180,40 @@ public final class HeartbeatPublisher: Sendable {
     ///
     /// A node that has just started first waits for its connections, so that detectors get its heartbeat and the goodbye. It
     /// also lets the second of its start pass, so that a successor has another incarnation. That can take a second in all.
-    public func leave() { stop(reporting: .leaving) }
+    public func leave() { stop(with: .init(report: .leaving)) }
 
     /// Like the synchronous `leave()`, without blocking the thread of the task.
     public func leave() async { await offPool { $0.leave() } }
 
     /// Says goodbye. With a time, detectors suspect the node if it is not back by then.
     package func leave(backWithin time: Duration?) async {
-        state.absence.withLock { $0 = time }
-        await leave()
+        guard let time else { return await leave() }
+        var reason = FailureReason("it restarts", of: identity)
+        reason.backWithin = time
+        await offPool { [reason] in $0.stop(with: .init(report: .leaving, reason: reason)) }
+    }
+
+    /// The program is being stopped. If its work hangs, the node falls silent, because a goodbye would end the suspicion.
+    package func noteRequestToStop() {
+        if !state.isWorking(at: MonotonicClock.now.nanoseconds) { state.wasHung.store(true, ordering: .relaxed) }
     }
 
     /// Reports that the node failed, and stops. Detectors suspect it at once, and not only after its timeout.
     ///
     /// It also gets through after a life of milliseconds: like `leave()`, it waits for connections that are under way, here for up to a
     /// second.
-    public func fail() async { await offPool { $0.stop(reporting: .failed) } }
+    public func fail() async { await offPool { $0.stop(with: .init(report: .failed)) } }
 
-    private func stop(reporting report: Heartbeat.Report) {
-        state.lastReport.withLock { $0 = $0 ?? report }
+    /// Like `fail()`. Events and alerts quote the first 200 bytes of the reason.
+    public func fail(reason: String) async {
+        await offPool { $0.stop(with: .init(report: .failed, reason: FailureReason(reason, of: $0.identity))) }
+    }
+
+    private func stop(with last: PublisherState.LastWord) {
+        let hidesHang = last.report == .leaving && state.wasHung.load(ordering: .relaxed)
+        if !hidesHang { state.lastWord.withLock { $0 = $0 ?? last } }
         stop()
+        state.log.deliver()
     }
 
     /// Says that the application works. Needed only with a `pulseTimeout`: call it from where the application does its work, several times
@@ -151,7 +221,7 @@ public final class HeartbeatPublisher: Sendable {
     public func pulse() { state.pulse() }
 
     /// Runs a call that waits on a thread of its own.
-    fileprivate func offPool(_ body: @escaping @Sendable (HeartbeatPublisher) -> Void) async {
+    private func offPool(_ body: @escaping @Sendable (HeartbeatPublisher) -> Void) async {
         await withCheckedContinuation { continuation in
             let thread = try? SocketThread(name: "phi-leave") { [self] in
                 body(self)
@@ -167,43 +237,6 @@ public final class HeartbeatPublisher: Sendable {
     public func stop() {
         end.signal()
         thread.join()
-    }
-}
-
-/// Publishes a node's heartbeats while `body` runs.
-///
-/// ```swift
-/// try await withHeartbeat(group: "edge", node: "edge-1") { _ in try await serve() }
-/// ```
-///
-/// If the body returns or is cancelled, the node says goodbye. If it throws another error, the node falls silent, and is suspected.
-///
-/// - Parameters:
-///   - pulseTimeout: As in `HeartbeatPublisher.Configuration`.
-///   - body: It gets the publisher, for `pulse()` and `isSubscribed`.
-/// - Throws: What the body throws, and what `HeartbeatPublisher.init` throws.
-public func withHeartbeat<Result>(
-    group: String, node: String, to endpoints: [Endpoint] = ["tcp://127.0.0.1:7710"],
-    every interval: Duration = .seconds(1), pulseTimeout: Duration? = nil,
-    isolation: isolated (any Actor)? = #isolation,
-    _ body: (HeartbeatPublisher) async throws -> Result
-) async throws -> Result {
-    var configuration = HeartbeatPublisher.Configuration(
-        identity: try NodeIdentity(group: group, name: node), interval: interval)
-    (configuration.connect, configuration.pulseTimeout) = (endpoints, pulseTimeout)
-    let publisher = try HeartbeatPublisher(configuration)
-    do {
-        let result = try await body(publisher)
-        await publisher.leave()
-        return result
-    } catch {
-        // Libraries have errors of their own for cancellation.
-        if error is CancellationError || Task.isCancelled {
-            await publisher.leave()
-        } else {
-            await publisher.offPool { $0.stop() }
-        }
-        throw error
     }
 }
 

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
+import PhiInvitations
 import PhiZeroMQ
 
 /// Asks a detector about its nodes, and changes how it watches them.
@@ -14,20 +15,21 @@ import PhiZeroMQ
 public final class DetectorClient: Sendable {
     private let thread: ResourceThread<ControlClient>
 
+    /// Finds the detector, or the detectors of a cluster, as the command `phi` does. They need not run yet.
+    /// - Throws: `ZeroMQError` if the first endpoint cannot be used.
+    public convenience init() throws(ZeroMQError) { try self.init(anyOf: []) }
+
     /// - Parameter endpoint: Where the detector answers requests. It need not run yet.
     /// - Throws: `ZeroMQError` if the endpoint cannot be used.
-    public init(at endpoint: Endpoint = "tcp://127.0.0.1:7712") throws(ZeroMQError) {
-        thread = try ResourceThread(
-            name: "phi-requests", owning: ControlClient(endpoint: endpoint), until: WakeUp())
-    }
+    public convenience init(at endpoint: Endpoint) throws(ZeroMQError) { try self.init(anyOf: [endpoint]) }
 
     /// A client of a cluster. It turns to the next detector if one cannot be reached, and after a request that got no answer.
     ///
-    /// - Parameter detectors: Where they answer requests, as from `Endpoint.ofAllDetectors(.control)`; at least one.
+    /// - Parameter detectors: Where they answer requests. If the list is empty, they are found as by `init()`.
     /// - Throws: `ZeroMQError` if the first endpoint cannot be used.
     public init(anyOf detectors: [Endpoint]) throws(ZeroMQError) {
-        precondition(!detectors.isEmpty, "a client needs a detector")
-        thread = try ResourceThread(name: "phi-requests", owning: ControlClient(anyOf: detectors), until: WakeUp())
+        let found = DetectorSearch(for: .control, note: printWarning).connections(given: detectors)
+        thread = try ResourceThread(name: "phi-requests", owning: ControlClient(anyOf: found), until: WakeUp())
     }
 
     /// What the detector does at present: its policies, its limits, and what it received.

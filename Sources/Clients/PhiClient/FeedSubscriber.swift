@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiInvitations
 import PhiZeroMQ
 
 /// The topics of one level, or of one group at this level. A subscriber of these receives no other events.
@@ -14,9 +15,6 @@ package struct FeedTopics: Hashable, Sendable {
         self.level = level
     }
 }
-
-/// Where a detector publishes events, and where it answers requests.
-package typealias FeedEndpoints = (events: Endpoint, control: Endpoint)
 
 /// Subscribes to a service's events and misses none, across message loss and restarts of either side.
 ///
@@ -59,7 +57,7 @@ package struct FeedSubscriber: ~Copyable {
     /// The detector's levels, if that of `topics` is not among them.
     package private(set) var knownLevels: [String]?
     private var ready: ArraySlice<FeedReplica.Delivery> = []
-    private var asked: (query: FeedReplica.Query, id: Int64, at: Instant)?
+    private var asked: (query: FeedReplica.Query, id: Int64, repeatAt: Instant)?
     private var lastID: Int64 = 0
 
     private var listening = ReportedListening()
@@ -77,6 +75,8 @@ package struct FeedSubscriber: ~Copyable {
     private static let idOfEnd: Int64 = -2
     /// Time after which an unanswered request is sent again.
     private static let retryInterval: Duration = .seconds(1)
+    /// The same for a request that found no connection.
+    private static let unsentRetryInterval: Duration = .milliseconds(100)
     /// How long feed or service may be silent before an item reports it; repeated after the same time.
     private static let silenceTimeout: Duration = .seconds(5)
 
@@ -157,7 +157,8 @@ package struct FeedSubscriber: ~Copyable {
             }
             let now = MonotonicClock.now
             if let end, end <= now { return nil }
-            let retry = now + Self.retryInterval
+            var retry = now + Self.retryInterval
+            if let asked, replica.query != nil { retry = min(retry, asked.repeatAt) }
             let wakeUp = end.map { min($0, retry) } ?? retry
             try loop.wait(until: wakeUp)
             if loop.isStopped { return nil }
@@ -284,11 +285,11 @@ package struct FeedSubscriber: ~Copyable {
         }
         let now = MonotonicClock.now
         unansweredSince = unansweredSince ?? now
-        if let asked, asked.query == query, now - asked.at < Self.retryInterval { return }
+        if let asked, asked.query == query, now < asked.repeatAt { return }
         // A repeated request keeps its ID: on a slow link, the answer to the first one may be on its way.
         if asked?.query != query { lastID += 1 }
-        asked = (query, lastID, now)
-        try send(query.action, id: lastID, since: query.since)
+        let isSent = try send(query.action, id: lastID, since: query.since)
+        asked = (query, lastID, now + (isSent ? Self.retryInterval : Self.unsentRetryInterval))
     }
 
     private mutating func waitForNews() throws(ZeroMQError) {
@@ -300,7 +301,8 @@ package struct FeedSubscriber: ~Copyable {
         if isSubscribedToTopics { try events.subscribe(to: prefix) } else { try events.unsubscribe(from: prefix) }
     }
 
-    private func send(_ action: String, id: Int64, since: UInt64) throws(ZeroMQError) {
+    @discardableResult
+    private func send(_ action: String, id: Int64, since: UInt64) throws(ZeroMQError) -> Bool {
         var request = ControlFrame(id: id, action: action)
         request.since = since
         request.epoch = replica.epoch
@@ -308,7 +310,8 @@ package struct FeedSubscriber: ~Copyable {
         // Another detector may never have shared a suspicion of the former one. Only its whole state shows that.
         request.state = hasTurned && action == "snapshot" ? nil : states.names
         // Without a connection nothing is sent, and the request is repeated later.
-        if let json = try? WireJSON.encode(request) { try control.send([json]) }
+        guard let json = try? WireJSON.encode(request) else { return false }
+        return try control.send([json])
     }
 
     private mutating func receiveEndOfLog(in reply: ControlReply<EventsAnswer<Int>>) {

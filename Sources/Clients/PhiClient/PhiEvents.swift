@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiInvitations
 import PhiZeroMQ
 
 /// The events of a detector, in order and without gaps.
@@ -41,14 +42,17 @@ public struct PhiEvents: AsyncSequence, Sendable {
         case now
     }
 
-    private let endpoints: FeedEndpoints
-    private var others: [FeedEndpoints] = []
+    private let eventsEndpoint: Endpoint?
+    private let controlEndpoint: Endpoint?
+    private var others: [VantagePoint] = []
     private let start: Start
     private let level: String?
     private let group: String?
     private var states = WantedStates.all
     private var onLag: (@Sendable (FeedLag) -> Void)?
 
+    /// Without endpoints, it finds the detector, or the detectors of a cluster, as the command `phi` does.
+    ///
     /// - Parameters:
     ///   - events: Where the detector publishes events.
     ///   - control: Where it answers requests, by which missed events are fetched.
@@ -56,17 +60,19 @@ public struct PhiEvents: AsyncSequence, Sendable {
     ///   - group: Only events of this group.
     ///   - start: The present state first, all events that are kept, or only new ones.
     public init(
-        from events: Endpoint = "tcp://127.0.0.1:7711", control: Endpoint = "tcp://127.0.0.1:7712",
+        from events: Endpoint? = nil, control: Endpoint? = nil,
         level: String? = nil, group: String? = nil, start: Start = .snapshot
     ) {
-        (endpoints, self.start) = ((events, control), start)
+        eventsEndpoint = events
+        controlEndpoint = control
+        self.start = start
         (self.level, self.group) = (level, group)
     }
 
     /// Turns to these other detectors of a cluster, in order, whenever the present one is silent. `gap` and the state then follow.
     public func failingOver(to detectors: [VantagePoint]) -> PhiEvents {
         var events = self
-        events.others = detectors.map { ($0.events, $0.control) }
+        events.others = detectors
         return events
     }
 
@@ -132,9 +138,10 @@ public struct PhiEvents: AsyncSequence, Sendable {
         if let group { _ = try PolicyScope(groupNamed: group) }
         let stopping = try WakeUp()
         let topics = level.map { FeedTopics(level: $0, group: group) }
+        let feeds = DetectorSearch.feeds(events: eventsEndpoint, control: controlEndpoint) + others.map(\.feed)
         let subscriber = try FeedSubscriber(
-            events: endpoints.events, control: endpoints.control, others: others, from: start, only: topics,
-            states: states,
+            events: feeds[0].events, control: feeds[0].control, others: Array(feeds.dropFirst()), from: start,
+            only: topics, states: states,
             startingOverAfterGaps: true, wakeUp: stopping)
         return try ResourceThread(name: "phi-events", owning: subscriber, until: stopping)
     }
@@ -173,4 +180,9 @@ public struct UnknownLevel: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         "the detector has no such level: expected one of \(known.joined(separator: ", "))"
     }
+}
+
+extension VantagePoint {
+    /// Its endpoints, with the machine's keys if it needs keys and has none.
+    var feed: FeedEndpoints { DetectorSearch.feeds(events: events, control: control)[0] }
 }

@@ -194,16 +194,14 @@ package struct BeatCommand: AsyncParsableCommand {
         if let program { return try await run(program) }
         let signals = await trapStopSignals()
         let publisher = try startPublisher()
-        await untilStopped(by: signals) { await waitForTimeLimit(reportingOn: publisher) }
+        await untilStopped(by: signals) { await waitForTimeLimit() }
         await publisher.leave(backWithin: ServiceManager.plannedAbsence)
     }
 
     private func run(_ program: Program) async throws {
         let supervisor = try Supervisor()
         let publisher = try startPublisher()
-        let missingDetector = Task { await reportMissingDetector(of: publisher) }
         let status = await run(program, under: supervisor) { ending in
-            missingDetector.cancel()
             if ending == .failed {
                 await publisher.fail()
             } else if ending == .finished {
@@ -313,9 +311,9 @@ package struct BeatCommand: AsyncParsableCommand {
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
         (configuration.connect, configuration.bind) = try endpoints
-        if let refusal = naming.refusal(at: configuration.connect) { Console.note(refusal) }
         configuration.labels = announcement.labels
         let publisher = try HeartbeatPublisher(configuration)
+        publisher.log { Console.note($0.text) }
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
         try configuration.connect.reportSecurityProblems(
             as: .publish, unless: { [weak publisher] in publisher?.isSubscribed ?? true })
@@ -323,10 +321,9 @@ package struct BeatCommand: AsyncParsableCommand {
     }
 
     /// Returns after the time of `--for`, or when cancelled.
-    private func waitForTimeLimit(reportingOn publisher: HeartbeatPublisher) async {
+    private func waitForTimeLimit() async {
         await withTaskGroup { group in
             group.addTask { try? await Task.sleep(for: time ?? .forever) }
-            group.addTask { await reportMissingDetector(of: publisher) }
             group.addTask { await Self.reportToServiceManager() }
             await group.next()
             group.cancelAll()
@@ -342,23 +339,6 @@ extension BeatCommand {
         ServiceManager.notify(.ready)
         await ServiceManager.repeatUntilCancelled { ServiceManager.notify(.watchdog) }
         ServiceManager.notify(.stopping)
-    }
-
-    /// Says so when no detector has subscribed for some seconds, and when one does again. Returns when cancelled.
-    private func reportMissingDetector(of publisher: HeartbeatPublisher) async {
-        // Subscriptions are read with each heartbeat.
-        let waitingTime = max(.seconds(5), (every ?? .seconds(1)) * 2)
-        let endpoints = ((try? endpoints.connect) ?? to) + publisher.boundEndpoints
-        var (missingSince, isReported) = (ContinuousClock.now, false)
-        while (try? await Task.sleep(for: .seconds(1))) != nil {
-            if publisher.isSubscribed {
-                if isReported { Console.note("a detector receives the heartbeats now") }
-                (missingSince, isReported) = (.now, false)
-            } else if !isReported, ContinuousClock.now - missingSince >= waitingTime {
-                Console.note(RunDelivery.noDetector(at: endpoints) + "; still trying")
-                isReported = true
-            }
-        }
     }
 }
 

@@ -34,12 +34,8 @@ struct NodeNaming {
 
     /// Why the detector will refuse this node, as far as the machine's invitations show that.
     func refusal(at detectors: [Endpoint]) -> String? {
-        guard let all = try? invitations, let node = try? identity, !all.contains(where: { $0.covers(node) }),
-            detectors.contains(where: { $0.security == all.first?.security })
-        else { return nil }
-        let rights = all.map(\.rights).joined(separator: ", and to ")
-        return "the detector refuses \(node): the invitation only allows this machine to \(rights); "
-            + "make one with more patterns, and join again"
+        let search = DetectorSearch(for: .heartbeats, node: try? identity)
+        return detectors.compactMap(search.refusal).first
     }
 }
 

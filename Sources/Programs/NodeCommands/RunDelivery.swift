@@ -19,7 +19,7 @@ struct RunDelivery {
     func send(_ ping: Ping, mayWaitLong: Bool) throws -> String? {
         if try ping.deliver(to: connect, binding: bind, within: Self.usualTime) { return nil }
         if let failedHandshake { return "the run is not reported: \(failedHandshake)" }
-        let problem = Self.noDetector(at: connect + bind)
+        let problem = (connect + bind).noDetectorSentence
         // A late failure must not arrive after the success of the next run.
         let stated: Duration = ping.interval > 0 ? .nanoseconds(ping.interval) : .seconds(60)
         let interval = ping.options.schedule.map { .seconds($0.longestGap) } ?? stated
@@ -40,10 +40,5 @@ struct RunDelivery {
             }
         }
         return nil
-    }
-
-    static func noDetector(at endpoints: [Endpoint]) -> String {
-        "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
-            + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out"
     }
 }

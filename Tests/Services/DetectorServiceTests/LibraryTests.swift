@@ -207,7 +207,7 @@ import Testing
         await #expect(throws: NoAnswer.self) { try await detector.status() }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `say goodbye after their work, and fall silent after an error`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `say goodbye after their work, and not after an error`() async throws {
         struct Failure: Error {}
         let stage = try Stage()
         let detector = try DetectorClient(at: stage.control)

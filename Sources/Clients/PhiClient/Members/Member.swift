@@ -27,6 +27,17 @@ public struct Member: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+extension Member {
+    /// Makes a member, so that you can test your handler without a detector.
+    /// - Throws: `InvalidName` if no node can have this group or name.
+    public init(
+        group: String, node: String, life: UInt32 = 1, incarnation: UInt32 = 0, labels: [String: String] = [:]
+    ) throws {
+        self.init(
+            identity: try NodeIdentity(group: group, name: node), life: life, incarnation: incarnation, labels: labels)
+    }
+}
+
 /// What a loop over `PhiMembers` receives.
 public enum MemberChange: Hashable, Sendable {
     /// Why a member was lost. Later versions may have further reasons.

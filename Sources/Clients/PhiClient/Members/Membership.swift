@@ -57,7 +57,7 @@ package struct Membership: Sendable {
     }
 
     /// The number of entries in all tables.
-    var size: Int { reports.count + members.count + renumbered.count + unconfirmed.count + awaited.count }
+    package var size: Int { reports.count + members.count + renumbered.count + unconfirmed.count + awaited.count }
 
     /// No detector has answered. Only the first reason in a row is reported.
     package mutating func noteSilence(_ reason: String) -> [MemberChange] {

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiInvitations
 import PhiZeroMQ
 import Synchronization
 
@@ -55,20 +56,30 @@ public final class PhiMembers: AsyncSequence, Sendable {
         return AsyncIterator(members: self)
     }
 
+    /// Makes the view stale however its loop ends, also by `break` or by an error.
+    private final class RunningLoop: Sendable {
+        private let members: PhiMembers
+        init(over members: PhiMembers) { self.members = members }
+        deinit { members.note(.stale("The loop has ended.")) }
+    }
+
     /// Connects at the first call of `next`.
     public struct AsyncIterator: AsyncIteratorProtocol {
         private let members: PhiMembers
         private var reader: ResourceThread<MemberSubscriber>?
         private var batch: ArraySlice<MemberChange> = []
-        private var hasEnded = false
+        private var loop: RunningLoop?
 
-        fileprivate init(members: PhiMembers) { self.members = members }
+        fileprivate init(members: PhiMembers) {
+            self.members = members
+            loop = RunningLoop(over: members)
+        }
 
         /// - Returns: Nil once the task is cancelled.
         /// - Throws: `ControlError` if the detector has no such level, forbids the request, or is older than version 0.6. Also if a
         ///   name, an endpoint, or the invitation is invalid.
         public mutating func next() async throws -> MemberChange? {
-            while !hasEnded, !Task.isCancelled {
+            while loop != nil, !Task.isCancelled {
                 if let change = batch.popFirst() {
                     members.note(change)
                     return change
@@ -79,8 +90,7 @@ public final class PhiMembers: AsyncSequence, Sendable {
             }
             // The thread ends with its last reference, and closes the connection.
             reader = nil
-            hasEnded = true
-            members.note(.stale("The loop has ended."))
+            loop = nil
             return nil
         }
     }
@@ -90,9 +100,10 @@ public final class PhiMembers: AsyncSequence, Sendable {
         let selection = NodeSelection(
             groups: group.map { [NameList.escaping($0)] } ?? [],
             labels: labels.map { LabelPattern(name: $0, value: $1.contains("=") ? $1 : NameList.escaping($1)) })
+        let search = DetectorSearch(for: .control, note: printWarning)
         let subscriber = try MemberSubscriber(
             Membership(of: selection, level: level),
-            at: detectors.isEmpty ? Endpoint.ofAllDetectors(.control) : detectors)
+            at: detectors.isEmpty ? Endpoint.ofAllDetectors(.control) : search.connections(given: detectors))
         return try ResourceThread(name: "phi-members", owning: subscriber, until: WakeUp())
     }
 

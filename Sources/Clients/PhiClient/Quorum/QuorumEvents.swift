@@ -69,7 +69,7 @@ package struct QuorumSubscriber: ~Copyable {
     package init(_ quorum: Quorum, skipsState: Bool, wakeUp: WakeUp) throws {
         let tally = try QuorumTally(
             quorum, skipsState: skipsState, at: MonotonicClock.now, civil: Timestamp(unixNanoseconds: WallClock.now))
-        let sources = try quorum.detectors.map {
+        let sources = try quorum.detectors.map(\.feed).map {
             Source(
                 try FeedSubscriber(events: $0.events, control: $0.control, startingOverAfterGaps: true, wakeUp: wakeUp))
         }

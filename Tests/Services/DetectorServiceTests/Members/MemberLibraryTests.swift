@@ -1,6 +1,7 @@
 import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
+import PhiClientLifecycle
 import PhiRoles
 import PhiTestSupport
 import Testing
@@ -62,5 +63,53 @@ import Testing
         #expect(refusal(level: "suspect", group: "db") == .forbidden)
         #expect(refusal(level: "evict", group: "web") == .forbidden)
         #expect(refusal(level: "-", group: nil) == .unknownLevel)
+    }
+}
+
+@Suite(.timeLimit(.minutes(5))) struct `A Swift dispatcher` {
+    @Test func `gets the new labels of a worker long before its next heartbeat`() async throws {
+        let stage = try Stage()
+        defer { stage.service.stop() }
+        let node = try HeartbeatPublisher(
+            group: "edge", node: "n", to: [stage.heartbeats], every: .seconds(3600), labels: ["state": "ready"])
+        let (changes, sink) = AsyncStream<MemberChange>.makeStream()
+        let handler = EventHandler(PhiMembers(at: [stage.control])) { sink.yield($0) }
+        let task = Task { try await handler.run() }
+        defer { task.cancel() }
+        let member = try Member(group: "edge", node: "n", incarnation: node.incarnation)
+        #expect(await changes.contains(.joined(member)))
+        for labels in [["state": "draining"], [:], ["state": "ready"]] {
+            try node.setLabels(labels)
+            for await case .updated(let updated) in changes {
+                #expect(updated == member && updated.labels == labels)
+                break
+            }
+        }
+        #expect(throws: LabelsTooLong.self) { try node.setLabels(["state": String(repeating: "x", count: 2000)]) }
+        #expect(node.labels == ["state": "ready"])
+    }
+
+    @Test func `has a stale view while the detector starts, and after its loop`() async throws {
+        let stage = try Stage()
+        defer { stage.service.stop() }
+        let view = PhiMembers(at: [stage.control])
+        for try await change in view where change == .live {
+            #expect(view.stale == nil)
+            break
+        }
+        #expect(try stage.status.uptimeSeconds > 4)
+        #expect(view.stale != nil)
+    }
+
+    @Test func `is told that no detector hears its node`() async throws {
+        let endpoint = Endpoint("ipc://\(temporaryPath())")
+        let (messages, sink) = AsyncStream<HeartbeatPublisher.LogMessage>.makeStream()
+        let node = try HeartbeatPublisher(group: "edge", node: "n", to: [endpoint], every: .seconds(3600))
+        node.log { sink.yield($0) }
+        #expect(await messages.contains { $0.isWarning && $0.text.contains(endpoint.address) })
+        let stage = try Stage { $0.heartbeats = [endpoint] }
+        defer { stage.service.stop() }
+        #expect(await messages.first { _ in true }?.isWarning == false)
+        node.stop()
     }
 }
