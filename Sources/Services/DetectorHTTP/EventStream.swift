@@ -14,7 +14,7 @@ struct StreamOptions: Sendable {
         case new, gone, future, malformed
         case otherEpoch = "other-epoch"
     }
-    private enum ViewName: String, CaseIterable { case overview, fleet }
+    private enum ViewName: String, CaseIterable { case overview, fleet, members }
     private enum ScopeName: String, CaseIterable { case local, cluster }
 
     let filter: EventFilter
@@ -22,6 +22,8 @@ struct StreamOptions: Sendable {
     let wantsCluster: Bool
     /// How many of the last events stand in for a snapshot; nil for the state of all nodes.
     let tail: UInt64?
+    /// Whether it wants the changes of members, instead of events.
+    let wantsMembers: Bool
     let views: [Broadcasts.Source]
     /// All of the detector, the least certain first.
     let levels: [String]
@@ -40,9 +42,19 @@ struct StreamOptions: Sendable {
         (tail, self.lastID) = (try query.number("tail"), lastID)
         wantsCluster = try query.text("scope").map { try ScopeName($0, as: "scope") } == .cluster
         let followed = try query.text("follow").map { [Broadcasts.Source.node(try NodeIdentity(writtenAs: $0))] } ?? []
-        views =
-            (try query.text("view").map { [.overview(hasCells: try ViewName($0, as: "view") == .fleet)] } ?? [])
-            + followed
+        let view = try query.text("view").map { try ViewName($0, as: "view") }
+        wantsMembers = view == .members
+        let hasOverview = view == .overview || view == .fleet
+        views = (hasOverview ? [.overview(hasCells: view == .fleet)] : []) + followed
+        if wantsMembers { try Self.checkForMembers(parameters) }
+        try query.finish()
+    }
+
+    /// Members have one level, and none of the parameters that choose among events.
+    private static func checkForMembers(_ parameters: Parameters) throws {
+        var query = parameters
+        _ = try query.text("level")
+        for name in ["view", "group", "node", "label"] { _ = query.all(name) }
         try query.finish()
     }
 

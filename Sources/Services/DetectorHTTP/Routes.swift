@@ -61,6 +61,7 @@ struct Routes: Sendable {
     private let api: API
     private let ownBroadcasts: Broadcasts
     private let clusterBroadcasts: Broadcasts
+    private let memberUsage = MemberStream.Usage()
 
     init(of detector: ServedDetector, _ connections: ConnectionTable, _ admission: Admission) {
         (self.detector, self.connections, self.admission, api) = (
@@ -126,24 +127,38 @@ struct Routes: Sendable {
             // `EventSource` connects again after a stream that ends, but never after another status (WHATWG HTML, section 9.2.3).
             return Response(.ok, "text/event-stream", ByteBuffer(string: "retry: 1000\n\n"))
         }
-        let address = channel.remoteAddress?.ipAddress
         let options = try StreamOptions(
             Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
-        let broadcasts = options.wantsCluster && monitor.isInCluster ? clusterBroadcasts : ownBroadcasts
-        let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) {
-            try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)?.rights
-        }
+        let body = try await stream(
+            options, for: request, from: channel.remoteAddress?.ipAddress, isInCluster: monitor.isInCluster)
         if request.method == .get {
             try await connections.addListener(channel, spareDescriptors: monitor.spareDescriptors)
         }
-        var response = Response(
-            .ok, "text/event-stream",
-            ResponseBody { writer in
-                var stream = stream
-                try await stream.run { try await writer.write($0) }
-            })
+        var response = Response(.ok, "text/event-stream", body)
         if let buffering = HTTPField.Name("X-Accel-Buffering") { response.headers[buffering] = "no" }  // for nginx
         return response
+    }
+
+    private func stream(_ options: StreamOptions, for request: HTTPRequest, from address: String?, isInCluster: Bool)
+        async throws -> ResponseBody
+    {
+        let sender = { @Sendable in
+            try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)
+        }
+        if options.wantsMembers {
+            let stream = try await MemberStream(
+                options.filter, of: detector, sharing: memberUsage, at: address, sender: sender)
+            return ResponseBody { writer in
+                var stream = stream
+                try await stream.run { try await writer.write($0) }
+            }
+        }
+        let broadcasts = options.wantsCluster && isInCluster ? clusterBroadcasts : ownBroadcasts
+        let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) { try sender()?.rights }
+        return ResponseBody { writer in
+            var stream = stream
+            try await stream.run { try await writer.write($0) }
+        }
     }
 }
 

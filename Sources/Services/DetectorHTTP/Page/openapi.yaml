@@ -171,7 +171,7 @@ paths:
         - {name: from_state, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
         - {name: to, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
         - {name: tail, in: query, description: Begin this many events back instead of with a snapshot, schema: {type: integer, minimum: 0}}
-        - {name: view, in: query, description: Also send the overview or that and a cell for each node, schema: {enum: [overview, fleet]}}
+        - {name: view, in: query, description: "Also send the overview, or that and a cell for each node; or send only the changes of members", schema: {enum: [overview, fleet, members]}}
         - {name: scope, in: query, description: Whose verdicts a detector of a cluster sends, schema: {enum: [local, cluster], default: local}}
         - {name: follow, in: query, description: Also send this node with its charts, schema: {$ref: "#/components/schemas/NodeName"}}
       responses:
