@@ -7,12 +7,15 @@ let settings: [SwiftSetting] = [.enableUpcomingFeature("MemberImportVisibility")
 let package = Package(
     name: "outside",
     platforms: [.macOS(.v26)],
-    dependencies: [.package(name: "phi", path: "../..", traits: [])],
+    dependencies: [
+        .package(name: "phi", path: "../..", traits: []), .package(url: "https://github.com/jpsim/Yams", from: "6.0.0"),
+    ],
     targets: [
         .executableTarget(
             name: "node", dependencies: [.product(name: "HeartbeatPublisher", package: "phi")], swiftSettings: settings),
         .executableTarget(
-            name: "subscriber", dependencies: [.product(name: "PhiClient", package: "phi")], swiftSettings: settings),
+            name: "subscriber", dependencies: [.product(name: "PhiClient", package: "phi"), "Yams"],
+            swiftSettings: settings),
         .executableTarget(
             name: "monitor", dependencies: [.product(name: "PhiAccrual", package: "phi")], swiftSettings: settings),
         .executableTarget(

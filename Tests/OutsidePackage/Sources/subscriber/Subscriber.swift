@@ -3,9 +3,8 @@ import PhiClient
 /// Prints each verdict at the level `suspect`, and keeps track of the suspected nodes, until a node has left.
 @main struct Subscriber {
     static func main() async throws {
-        let (events, control) = (Endpoint(CommandLine.arguments[1]), Endpoint(CommandLine.arguments[2]))
         var suspected: Set<String> = []
-        for try await event in PhiEvents(from: events, control: control, level: "suspect") {
+        for try await event in PhiEvents(level: "suspect") {
             switch event {
             case .transition(let change):
                 print(change.node, change.to)
