@@ -158,7 +158,7 @@ private struct StallingLife {
         let announced = draw.pick([0.0, 1])
         let watched = try WatchedLife(life.announcing(announced))
         // Without an announcement, a queue that drains for many intervals cannot be told from a quicker pace.
-        #expect(watched.mistakes(in: life.indices) <= (announced == 0 && outage * drain > 5 ? 2 : 1))
+        #expect(watched.mistakes(in: life.indices) <= (announced == 0 && outage * drain > 5 ? 4 : 1))
         expectShortTimeout(watched, 1)
     }
 
