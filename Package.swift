@@ -242,6 +242,7 @@ let programs: [Target] = [
             "PhiInvitations", "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications",
             "PhiPlainText", "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes",
             "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces",
+            "PhiTuning",
             "PhiWatching", "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
         ], folder: "PhiCommands", settings: .cold),
     .program("phi", ["PhiCommands", "PhiCommandSupport", "PhiCReplacements"]),

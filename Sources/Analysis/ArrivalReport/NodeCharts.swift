@@ -17,10 +17,10 @@ package struct NodeCharts {
         (self.node, all, self.histogram, last) = (node, gaps, histogram, gaps.suffix(Self.lastCount))
     }
 
-    /// Empty without gaps.
+    /// Empty without gaps. The live page shows the first two near its top.
     package var figures: Markup {
         guard !all.isEmpty else { return "" }
-        let charts = [phi, share, arrivals, distribution, Chart(Calibration.curve(all.compactMap(\.phi)))]
+        let charts = [curve, distribution, phi, share, arrivals, Chart(Calibration.curve(all.compactMap(\.phi)))]
         let figures = charts.compactMap { chart in
             var chart = chart
             chart?.plotHeight = 150
@@ -58,6 +58,29 @@ package struct NodeCharts {
         return Chart(
             title: title, x: Axis(secondsFrom: -span, to: span * 0.07, label: "time, to the last heartbeat"), y: y(top),
             marks: marks, legend: legend)
+    }
+
+    private var curve: Chart? {
+        guard let curve = node.curve, let end = curve.last?.silenceSeconds, let level = node.levels.first else {
+            return nil
+        }
+        guard let threshold = level.effectivePhi, let timeout = level.thresholdSeconds else { return nil }
+        let top = max(1, 1.3 * threshold)
+        let silence = node.node.silenceSeconds ?? 0
+        let phi = node.node.phi ?? 0
+        let now = "now: \(phi.formattedToThreeDigits) after \(silence.formattedDuration)"
+        let marks: [Mark] = [
+            .line([Point(0, threshold), Point(timeout, threshold), Point(timeout, 0)], .threshold),
+            .line(curve.map { Point($0.silenceSeconds, $0.phi) }, .accent),
+            .notedDots([Mark.NotedPoint(Point(min(silence, end), min(phi, top)), now)], .ink),
+        ]
+        return Chart(
+            title: "φ against the silence", x: Axis(secondsFrom: 0, to: end, label: "time since the last heartbeat"),
+            y: Axis(upTo: top, label: "φ"), marks: marks,
+            legend: [
+                .init("φ", .accent), .init("threshold \(threshold.formattedToThreeDigits)", .threshold),
+                .init(now, .ink, .lineWithDots),
+            ])
     }
 
     private var phi: Chart? {

@@ -22,7 +22,7 @@ package struct ReplayQuestion: Sendable {
     /// each of them that can have it.
     func applied(to policies: PolicyTable) -> PolicyTable {
         guard let edit, level < policies.levels.count,
-            let policy = try? edit.applied(to: policies.levels[level].policy),
+            let policy = try? edit.applied(in: PolicyTable(levels: policies.levels), to: .everyone, level: level),
             let edited = try? Level(name: policies.levels[level].name, policy: policy)
         else { return policies }
         var levels = policies.levels
@@ -30,7 +30,7 @@ package struct ReplayQuestion: Sendable {
         var changed = PolicyTable(levels: levels)
         for entry in policies.entries {
             if entry.level == level, case .whole = edit { continue }
-            let policy = entry.level == level ? try? edit.applied(to: entry.policy) : nil
+            let policy = entry.level == level ? try? edit.applied(to: entry.policy, adapting: policy) : nil
             changed.set(policy ?? entry.policy, level: entry.level, from: entry.origin)
         }
         return changed

@@ -14,7 +14,7 @@ extension Policy {
         switch rule {
         case .mistakes(let budget): later = "\(budget.rate)"
         case .price(let price, _): later = "\(Policy.price(price))"
-        case .phi, .timeout: return nil
+        case .phi, .threshold, .timeout: return nil
         }
         let rate = "one false suspicion in \(counted(provisional.heartbeatsPerMistake, "heartbeat"))"
         // No node sends that many.

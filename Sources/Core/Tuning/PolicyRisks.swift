@@ -6,10 +6,12 @@ package struct PolicyRisks: Sendable {
     /// A timeout counts as shorter below this share of the former one, because timeouts also move by themselves.
     private static let shorter = 0.9
     /// From here on, a threshold of φ was most likely taken from a system whose φ has another scale.
-    private static let foreignPhi = 5.0
+    private static let foreignPhi = 7.0
 
     /// The threshold of φ, if the policy is one for the adaptive detector.
     private let phi: Double?
+    /// Whether the policy is a plain `phi=`, which has no minimum.
+    private let lacksMinimum: Bool
     private let level: Int
     private let formerPolicies: PolicyTable
     private var unexamined: ArraySlice<(key: NodeKey, timeout: Int64?)>
@@ -21,6 +23,7 @@ package struct PolicyRisks: Sendable {
     /// - Parameter detector: With the former policies.
     package init<Model>(of policy: Policy, atLevel level: Int, replacing detector: Detector<Model>) {
         phi = Model.self == AdaptiveModel.self ? policy.phi : nil
+        lacksMinimum = phi.map(Policy.Rule.phi) == policy.rule && policy.after == nil
         self.level = level
         formerPolicies = detector.policies
         unexamined = detector.inspector.allTimeouts(atLevel: level)[...]
@@ -55,7 +58,11 @@ package struct PolicyRisks: Sendable {
         if let phi, phi >= Self.foreignPhi {
             warnings.append("Akka's φ rises far faster than Phi's, so for a threshold from Akka, use --detector akka")
         }
-        if phi != nil, !tight.isEmpty {
+        if let phi, lacksMinimum {
+            warnings.append(
+                "\(Policy.phi(phi)) drops the minimum timeout, so one lost heartbeat can be enough for a suspicion; "
+                    + "--threshold \(phi.formattedToThreeDigits) keeps the minimum")
+        } else if phi != nil, !tight.isEmpty {
             warnings.append("one lost heartbeat is enough for a suspicion of \(tight); add after=3.2x to allow two")
         }
         return warnings

@@ -56,6 +56,8 @@ package enum Console {
     package static func progress(_ text: String) {
         write(Array("\r\u{1B}[K".utf8) + TerminalSafety.text(text), to: STDERR_FILENO)
     }
+    /// Says that the command may not do what its user expects.
+    package static func warn(_ message: String) { note("phi: warning: \(message)") }
     /// Prints an error that ends the command.
     package static func error(_ message: String) { note("phi: \(message)") }
 

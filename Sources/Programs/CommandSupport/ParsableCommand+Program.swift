@@ -3,6 +3,16 @@ import PhiBasics
 import PhiChildProcesses
 import PhiPlatform
 
+/// A program with so many commands that its users need help to find one.
+package protocol CommandGuide {
+    /// Takes the place of the parser's help, which gives every command the same room.
+    static var overview: String { get }
+    /// The command, with its arguments, that does what this word does in other tools.
+    static func command(meantBy word: String) -> String?
+    /// What to write instead of an option that other tools have.
+    static func advice(onOption option: String) -> String?
+}
+
 extension ParsableCommand {
     /// Parses the arguments, by default those of the process, and runs the command.
     ///
@@ -13,17 +23,20 @@ extension ParsableCommand {
         // If our parent process ignored SIGCHLD, we would not learn how a child ended.
         signal(SIGCHLD, SIG_DFL)
         InitProcess.setUpIfCurrent()
+        let arguments = arguments ?? Array(CommandLine.arguments.dropFirst())
         var command: any ParsableCommand
         do {
             command = try parseAsRoot(arguments)
         } catch {
-            guard let meant = subcommand(misspelledAs: (arguments ?? Array(CommandLine.arguments.dropFirst())).first)
-            else {
-                exit(explaining: error)
+            for option in arguments.optionNames where message(for: error).contains("Unknown option '\(option)'") {
+                if let advice = (self as? any CommandGuide.Type)?.advice(onOption: option) { Console.error(advice) }
             }
-            exit(explaining: ValidationError("There is no such command. Did you mean '\(meant)'?"))
+            exit(explaining: advice(onCommand: arguments.first).map { ValidationError($0) } ?? error)
         }
-        type(of: command).warnOfRepeatedOptions(in: arguments ?? CommandLine.arguments)
+        type(of: command).warnOfRepeatedOptions(in: arguments)
+        for warning in IdleOptions.warnings(of: type(of: command)._commandName, arguments: arguments) {
+            Console.warn(warning)
+        }
         do {
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
@@ -33,6 +46,12 @@ extension ParsableCommand {
             LogOutput.flush()
         } catch {
             LogOutput.flush()
+            if let guide = self as? any CommandGuide.Type, exitCode(for: error).isSuccess,
+                fullMessage(for: error) == helpMessage()
+            {
+                let topic = arguments.first { $0 != "help" }
+                return Console.print(advice(onCommand: topic) ?? guide.overview)
+            }
             // The parser maps unknown errors to status 1 (`.failure`) and its own errors never to 1. So all other
             // errors with status 1 are ours.
             if error is ExitCode || exitCode(for: error) != .failure {
@@ -54,10 +73,14 @@ extension ParsableCommand {
         }
     }
 
-    private static func subcommand(misspelledAs word: String?) -> String? {
+    /// Nil if the word is a command or an option.
+    private static func advice(onCommand word: String?) -> String? {
         let names = configuration.subcommands.compactMap { $0.configuration.commandName } + ["help"]
         guard let word, !word.hasPrefix("-"), names.count > 1, !names.contains(word) else { return nil }
-        return word.nearest(in: names)
+        if let meant = (self as? any CommandGuide.Type)?.command(meantBy: word) {
+            return "There is no such command. Use 'phi \(meant)'."
+        }
+        return word.nearest(in: names).map { "There is no such command. Did you mean '\($0)'?" }
     }
 
     /// The parser's messages repeat arguments, so they go through `Console`, and lose the token of an invitation.

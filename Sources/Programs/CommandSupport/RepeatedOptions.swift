@@ -16,7 +16,7 @@ private struct CommandDescription: Decodable {
 extension ParsableCommand {
     /// Of an option that takes one value, the parser silently keeps the last.
     static func warnOfRepeatedOptions(in arguments: [String]) {
-        let given = arguments.prefix { $0 != "--" }.filter { $0.hasPrefix("-") }.map { $0.prefix { $0 != "=" } }
+        let given = arguments.optionNames
         guard Set(given).count < given.count,
             let description = try? JSONDecoder().decode(CommandDescription.self, from: Data(_dumpHelp().utf8))
         else { return }

@@ -12,6 +12,8 @@ package struct BeatCommand: AsyncParsableCommand {
         commandName: "beat",
         abstract: "Send heartbeats for one node, or for nodes named on standard input.",
         discussion: """
+            To watch a server, run it under 'phi beat --node web/web-1 -- ./server'. For a cron job, add --once, and --every or --schedule.
+
             The command runs until SIGTERM or SIGINT. It then sends a goodbye, so that detectors do not suspect the \
             node. After SIGKILL there is no goodbye, and the node is suspected.
 
@@ -184,6 +186,7 @@ package struct BeatCommand: AsyncParsableCommand {
             Console.note(
                 "--every is longer than a year: a detector ignores it, and learns the interval from the heartbeats")
         }
+        warnOfIdleValues()
         if let error = invalidInvitation, let program {
             let status = await run(program, under: try Supervisor()) { _ in }
             Console.error("the run is not reported: \(error)")
@@ -201,6 +204,7 @@ package struct BeatCommand: AsyncParsableCommand {
     private func run(_ program: Program) async throws {
         let supervisor = try Supervisor()
         let publisher = try startPublisher()
+        let start = ContinuousClock.now
         let status = await run(program, under: supervisor) { ending in
             if ending == .failed {
                 await publisher.fail()
@@ -208,7 +212,25 @@ package struct BeatCommand: AsyncParsableCommand {
                 await publisher.leave(backWithin: ServiceManager.plannedAbsence)
             }
         }
+        if status == 0, let everyText, let every, every > .seconds(1), ContinuousClock.now - start < every {
+            Console.warn(
+                "the program ended within one interval, and a missed run will not alert: "
+                    + "to watch a job, write 'phi beat --once --every \(everyText)'; to repeat a check, use 'phi probe'"
+            )
+        }
         if status != 0 { throw ExitCode(status) }
+    }
+
+    private func warnOfIdleValues() {
+        if once, program == nil, time != nil {
+            Console.warn("--for has no effect with --once and without a program: name the program after --")
+        }
+        for label in label where label.value.contains(",") && label.value.contains("=") {
+            Console.warn("the label \(label.name) has the value '\(label.value)': for several labels, repeat --label")
+        }
+        if Set(label.map(\.name)).count < label.count {
+            Console.warn("a label is given twice, and only its last value counts")
+        }
     }
 
     /// A run that was stopped has not done its work.

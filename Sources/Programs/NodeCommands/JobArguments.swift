@@ -18,7 +18,10 @@ struct JobArguments: ParsableArguments {
     @Option(
         help: ArgumentHelp("How long after its due time a run may end (default: learned).", valueName: "duration"))
     var grace: String?
-    @Option(help: ArgumentHelp("How long the program may run (default: learned).", valueName: "duration"))
+    @Option(
+        help: ArgumentHelp(
+            "After how long a run alerts (default: learned). To stop the program too, use --for.",
+            valueName: "duration"))
     var maxDuration: String?
     @Flag(help: "If the program fails, send the end of its output, which alerts then quote. Output may hold secrets.")
     var sendOutput = false

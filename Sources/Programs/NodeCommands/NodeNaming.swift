@@ -16,7 +16,9 @@ struct NodeNaming {
     var group: String {
         get throws {
             if let group = try statedGroup ?? wholeName?.group ?? invitations.first?.group { return group }
-            throw ValidationError("--group is missing: name the node's group, or run 'phi join' as this user first")
+            throw ValidationError(
+                "--group is missing: name the node's group, as in --node web/web-1, or run 'phi join' as this user first"
+            )
         }
     }
 

@@ -6,6 +6,9 @@ import PhiHeartbeatProtocol
 /// Formats an event as one line of text.
 package struct EventText: Sendable {
     package let times: TimeText
+    /// People would read a bare `suspect` as a verdict. Programs that read a pipe rely on it.
+    private let levelPrefix = Console.isTerminal ? "level=" : ""
+    private var kindWidth: Int { levelPrefix.count + 8 }
 
     package init(times: TimeText) { self.times = times }
 
@@ -13,7 +16,7 @@ package struct EventText: Sendable {
     func header(above message: EventMessage) -> String {
         let time = "TIME".padded(to: times.format(message.place.at, decimals: 3).count)
         return Colour.grey(
-            "\(time)  \("LEVEL".padded(to: 8)) \("NODE".padded(to: 24)) \("CHANGE".padded(to: 21)) REASON")
+            "\(time)  \("LEVEL".padded(to: kindWidth)) \("NODE".padded(to: 24)) \("CHANGE".padded(to: 21)) REASON")
     }
 
     /// - Parameter namesNode: False where all events are about the same node.
@@ -23,7 +26,7 @@ package struct EventText: Sendable {
             switch message {
             case .transition(let transition):
                 (
-                    transition.level,
+                    levelPrefix + transition.level,
                     Self.colour(of: transition.to)(
                         "\(transition.from.rawValue) → \(transition.to.rawValue)".padded(to: 21)),
                     transition.explanation
@@ -32,12 +35,12 @@ package struct EventText: Sendable {
                 (notice.kind.rawValue, Colour.amber(notice.code.padded(to: 21)), notice.explanation)
             }
         let node = namesNode ? " " + Self.scope(of: message).escapingControls.padded(to: 24) : ""
-        return "\(time)  \(kind.padded(to: 8))\(node) \(change) \(explanation.escapingControls)"
+        return "\(time)  \(kind.padded(to: kindWidth))\(node) \(change) \(explanation.escapingControls)"
     }
 
     package func line(_ first: HistoryAnswer<JSONValue>.FirstHeartbeats) -> String {
         let group = "group \(first.group ?? "-")".escapingControls.padded(to: 24)
-        return "\(Colour.grey(times.format(first.at, decimals: 3)))  \("notice".padded(to: 8)) \(group) "
+        return "\(Colour.grey(times.format(first.at, decimals: 3)))  \("notice".padded(to: kindWidth)) \(group) "
             + "\(Colour.green("first heartbeats".padded(to: 21))) \(counted(first.count, "new node")) appeared."
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import PhiCommandSupport
 import Testing
 
 @testable import PhiCommands
@@ -18,6 +19,39 @@ import Testing
         #expect(groups.first == ["demo"])
         #expect(groups.contains(["pause", "resume", "tune", "forget", "backup", "restore"]))
         #expect(help.contains("See 'phi help <subcommand>'"))
+    }
+
+    @Test func `names each command in its overview`() {
+        let words = Set(Phi.overview.split { $0 == "," || $0.isWhitespace }.map(String.init))
+        #expect(groups.joined().allSatisfy(words.contains))
+    }
+
+    @Test func `leads from each foreign word to one command and its options`() throws {
+        let words = Phi.foreignWords.flatMap { $0.value.split(separator: " ").map(String.init) }
+        #expect(Set(words).count == words.count && Set(words).isDisjoint(with: groups.joined()))
+        for (line, _) in Phi.foreignWords where !line.hasPrefix("-") {
+            let parts = line.trimmingPrefix("help ").split(separator: " ").map(String.init)
+            try expectOptions(parts.filter { $0.hasPrefix("-") }, of: parts[0])
+        }
+    }
+
+    @Test(arguments: IdleOptions.all) func `warns of an option exactly where it is idle`(rule: IdleOptions) throws {
+        let command = rule.commands[0]
+        try expectOptions(rule.options + rule.with + rule.without, of: command)
+        for option in rule.options {
+            let idle = ["\(option)=1"] + rule.with.prefix(1)
+            #expect(IdleOptions.warnings(of: command, arguments: idle).contains { $0.hasPrefix(option) })
+            #expect(IdleOptions.warnings(of: command, arguments: [option] + rule.without.prefix(1)).isEmpty)
+            #expect(IdleOptions.warnings(of: command, arguments: ["--"] + idle).isEmpty)
+        }
+    }
+
+    private func expectOptions(_ options: [String], of name: String) throws {
+        let helps = Phi.configuration.subcommands.filter { $0._commandName == name }.map {
+            $0.helpMessage(columns: 200)
+        }
+        let help = try #require(helps.first)
+        for option in options { #expect(help.contains(option), "\(name) \(option)") }
     }
 
     @Test func `has each command in one group, except the hidden ones`() {

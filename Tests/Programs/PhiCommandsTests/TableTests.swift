@@ -133,7 +133,7 @@ private func words(_ line: String) -> String {
             try words(line(of: "a", fields, width: nil, hasUnicode: true)) == "edge/a over - held - - 0.0% - -")
     }
 
-    @Test func `shows φ only when it is sorted by that`() throws {
+    @Test func `shows φ in a pipe only when it is sorted by that`() throws {
         let overview = try OverviewAnswer(of: ["a"], fields: figures)
         let table = TopTable(overview, width: nil, order: .phi, text: TerminalText(hasUnicode: true))
         #expect(words(table.line(overview.nodes[0])).hasPrefix("edge/a 25% 1.3 500ms"))

@@ -12,7 +12,7 @@ import Testing
         init(_ file: String, _ sentences: String...) { (self.file, self.sentences) = (file, sentences) }
     }
     private static let policies =
-        "write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'"
+        "write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'threshold=4'"
     private static let names = "use 1 to 64 bytes of UTF-8 without '/' or control characters"
     private static let graces = "a multiple of the interval such as 2x, a duration such as 3s, or off"
     private static let endpoints = "write, for example, tcp://127.0.0.1:7710 or ipc:///run/phi.sock"

@@ -149,16 +149,20 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
             public var secondsLeft: Double?
             /// The timeout: seconds of silence after which the node is suspected. Nil while no interval is known.
             public var thresholdSeconds: Double?
+            /// The threshold: the φ that a silence reaches when the timeout expires. Nil without either.
+            public var effectivePhi: Double?
             package init(
                 state: String, verdict: String? = nil, since: Timestamp? = nil, secondsLeft: Double?,
-                thresholdSeconds: Double?
+                thresholdSeconds: Double?, effectivePhi: Double? = nil
             ) {
+                self.effectivePhi = effectivePhi
                 (self.state, self.verdict, self.since) = (state, verdict, since)
                 (self.secondsLeft, self.thresholdSeconds) = (secondsLeft, thresholdSeconds)
             }
             private enum CodingKeys: String, CodingKey {
                 case state, verdict, since
                 case secondsLeft = "seconds_left"
+                case effectivePhi = "effective_phi"
                 case thresholdSeconds = "threshold_seconds"
             }
         }

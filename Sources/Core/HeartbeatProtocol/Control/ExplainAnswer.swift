@@ -55,6 +55,20 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
 
 /// Answer to `explain`: the current state of a node, and its last events.
 public struct ExplainAnswer: Codable, Hashable, Sendable {
+    /// The φ that a silence would reach.
+    package struct CurvePoint: Codable, Hashable, Sendable {
+        package let silenceSeconds: Double
+        package let phi: Double
+
+        package init(silenceSeconds: Double, phi: Double) {
+            self.silenceSeconds = silenceSeconds
+            self.phi = phi
+        }
+        private enum CodingKeys: String, CodingKey {
+            case phi
+            case silenceSeconds = "silence_seconds"
+        }
+    }
     /// When the detector answered; nil from a detector before version 0.2.
     public var at: Timestamp?
     /// The node as it is now.
@@ -81,6 +95,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var votes: [String: String]?
     /// True if the detector knows the node only from its cluster.
     public var isElsewhere: Bool?
+    /// φ at evenly spaced silences, from 0 to beyond the first level's timeout; nil for a node without φ.
+    package var curve: [CurvePoint]?
 
     package static let verdictLimit = 10
 
@@ -96,7 +112,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes
+        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve
         case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
@@ -151,8 +167,18 @@ extension ExplainAnswer {
             level.effectivePhi.map { "\($0.formattedToThreeDigits) at level \(level.name)" }
         }
         guard !thresholds.isEmpty else { return estimate }
+        let sentences = [estimate, "The threshold of φ is now \(thresholds.joined(separator: " and "))."]
+        return (sentences + levels.compactMap(overruledThreshold)).joined(separator: " ")
+    }
+
+    private func overruledThreshold(at level: LevelPolicyStatus) -> String? {
+        guard let stated = try? Policy(parsing: level.policy).phi, let effective = level.effectivePhi else {
+            return nil
+        }
+        guard abs(effective - stated) > 0.01 * stated else { return nil }
+        let bound = effective > stated ? "minimum" : "maximum"
         return
-            "\(estimate) The threshold of φ follows from the timeout, and is now \(thresholds.joined(separator: " and "))."
+            "At level \(level.name), the \(bound) timeout decides instead of the stated threshold \(stated.formattedToThreeDigits)."
     }
 
     private var missing: [String] {

@@ -71,6 +71,7 @@ extension NodesAnswer.Node {
 
 extension NodesAnswer.Node.AtLevel {
     fileprivate func write(to line: inout JSONLine) {
+        line.add("effective_phi", ifPresent: effectivePhi)
         line.add("seconds_left", ifPresent: secondsLeft)
         line.add("since", ifPresent: since)
         line.add("state", ifPresent: state)

@@ -28,6 +28,8 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         /// What a suspected node or its prober said about the failure.
         package var failure: String?
         package let share, phi: Double?
+        /// The first level's threshold of φ.
+        package var threshold: Double?
         package let loss: Double
         /// In seconds.
         package let silence, left, expected, jitter: Double?
@@ -43,6 +45,7 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         }
         private enum CodingKeys: String, CodingKey {
             case group, node, state, reason, failure, since, share, phi, loss
+            case threshold = "effective_phi"
             case isDown = "down"
             case silence = "silence_seconds"
             case left = "seconds_left"

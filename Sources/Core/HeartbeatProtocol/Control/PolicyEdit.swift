@@ -1,39 +1,79 @@
 import PhiAccrual
 
-/// What an operator asks for: a whole policy, or only other bounds for the policy that applies.
+/// What an operator asks for: a whole policy, or only another threshold or other bounds for the policy that applies.
 package enum PolicyEdit: Hashable, Sendable, CustomStringConvertible {
     case whole(Policy)
     /// A bound that is nil stays as it is.
     case bounds(after: TimeoutBound?, within: TimeoutBound?)
+    /// A fixed threshold of φ, or nil for one that adapts. A bound that is nil stays as it is.
+    case threshold(Double?, after: TimeoutBound?, within: TimeoutBound?)
 
-    /// Reads a policy, or `after=7s`, `within=5s`, or both.
+    /// Reads a policy, `threshold=auto`, or `after=7s`, `within=5s`, or both.
     package init(parsing text: String) throws(ControlError) {
-        let names = text.split(separator: ",").map { $0.prefix { $0 != "=" }.trimmedSetting }
+        let parts = text.split(separator: ",")
+        let names = parts.map { $0.prefix { $0 != "=" }.trimmedSetting }
         let hasOnlyBounds = !names.isEmpty && names.allSatisfy { $0 == "after" || $0 == "within" }
+        let isAuto = parts.first?.filter { !$0.isWhitespace } == "threshold=auto"
         do {
             // Bounds are written in the same way after any rule.
-            let policy = try Policy(parsing: hasOnlyBounds ? "phi=1,\(text)" : text)
-            self = hasOnlyBounds ? .bounds(after: policy.after, within: policy.within) : .whole(policy)
+            if hasOnlyBounds {
+                let policy = try Policy(parsing: "phi=1,\(text)")
+                self = .bounds(after: policy.after, within: policy.within)
+            } else if names.first == "threshold" {
+                let policy = try Policy(parsing: isAuto ? "threshold=1\(text.drop { $0 != "," })" : text)
+                self = .threshold(isAuto ? nil : policy.phi, after: policy.after, within: policy.within)
+            } else {
+                self = .whole(try Policy(parsing: text))
+            }
         } catch {
-            guard hasOnlyBounds else { throw ControlError(.invalidPolicy, error.description) }
+            guard hasOnlyBounds || isAuto else { throw ControlError(.invalidPolicy, error.description) }
             throw ControlError(.invalidPolicy, "invalid setting \"\(text)\": \(error.reason)".escapingControls)
         }
     }
+
+    /// Nil if only parts of the present policy change.
+    package var wholePolicy: Policy? { if case .whole(let policy) = self { policy } else { nil } }
 
     /// The notation that `init(parsing:)` reads.
     package var description: String {
         switch self {
         case .whole(let policy): return policy.description
+        case .threshold(let phi, let after, let within):
+            let rule = phi.map { Policy(.threshold($0)).description } ?? "threshold=auto"
+            let bounds = PolicyEdit.bounds(after: after, within: within).description
+            return bounds.isEmpty ? rule : "\(rule),\(bounds)"
         case .bounds(let after, let within):
             let parts = [after.map { "after=\($0)" }, within.map { "within=\($0)" }]
             return parts.compactMap(\.self).joined(separator: ",")
         }
     }
 
+    /// The policy that takes the place of the one that a scope has at a level.
+    package func applied(in policies: PolicyTable, to scope: PolicyScope, level: Int) throws(ControlError) -> Policy {
+        try applied(
+            to: policies.effectivePolicy(within: scope, level: level).policy,
+            adapting: policies.adaptingPolicy(within: scope, level: level))
+    }
+
     /// The policy that takes the place of the present one.
-    package func applied(to present: Policy) throws(ControlError) -> Policy {
+    /// - Parameter adapting: The policy to whose rule `threshold=auto` returns.
+    package func applied(to present: Policy, adapting: @autoclosure () -> Policy = Level.standard[0].policy)
+        throws(ControlError) -> Policy
+    {
         switch self {
         case .whole(let policy): return policy
+        case .threshold(let phi, let after, let within):
+            var policy = present
+            // A fixed timeout has no bounds to keep.
+            if case .timeout = present.rule { policy = adapting() }
+            if let phi {
+                policy.rule = .threshold(phi)
+            } else if !policy.isAdapting {
+                let former = adapting()
+                policy = Policy(
+                    former.rule, after: present.after ?? former.after, within: present.within ?? former.within)
+            }
+            return try PolicyEdit.bounds(after: after, within: within).applied(to: policy)
         case .bounds(let after, let within):
             if case .timeout = present.rule {
                 throw ControlError(
@@ -48,6 +88,23 @@ package enum PolicyEdit: Hashable, Sendable, CustomStringConvertible {
                     .invalidPolicy, "cannot set \(self), because \(error.reason): set both, separated by a comma")
             }
         }
+    }
+}
+
+extension PolicyTable {
+    /// The table without what `phi tune` has set.
+    package var configured: PolicyTable {
+        var table = PolicyTable(levels: levels)
+        for entry in entries where entry.origin.source != .tune {
+            table.set(entry.policy, level: entry.level, from: entry.origin)
+        }
+        return table
+    }
+
+    /// The configured policy of a scope if its threshold adapts, and otherwise that of the level, or the default.
+    fileprivate func adaptingPolicy(within scope: PolicyScope, level: Int) -> Policy {
+        let candidates = [configured.effectivePolicy(within: scope, level: level).policy, levels[level].policy]
+        return candidates.first(where: \.isAdapting) ?? Level.standard[min(level, 1)].policy
     }
 }
 

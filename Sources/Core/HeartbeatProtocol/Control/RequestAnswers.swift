@@ -16,6 +16,8 @@ package struct SelectionAnswer: Codable, Hashable, Sendable {
     package var until: Timestamp?
     /// For `forget`: how many of them the configuration expects; nil if none.
     package var expected: Int?
+    /// For `forget`: how many of them were still sending heartbeats; nil if none.
+    package var sending: Int?
     package init(nodes: Int, until: Timestamp? = nil) { (self.nodes, self.until) = (nodes, until) }
 }
 
@@ -36,7 +38,10 @@ package struct ForgetAnswer: Codable, Hashable, Sendable {
     package var node: String
     /// True if the configuration expects the node, so that it returns at the next start or reload; otherwise nil.
     package var expected: Bool?
-    package init(node: String, isExpected: Bool = false) {
+    /// True if the node was still sending heartbeats; otherwise nil.
+    package var sending: Bool?
+    package init(node: String, isExpected: Bool = false, isSending: Bool = false) {
+        sending = isSending ? true : nil
         self.node = node
         expected = isExpected ? true : nil
     }

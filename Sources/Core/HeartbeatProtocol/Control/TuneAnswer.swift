@@ -5,6 +5,9 @@ package struct TimeoutSummary: Sendable {
     private var timeouts: [Int64] = []
     private var nodes = 0
     private var atMaximum = 0
+    private var atMinimum = 0
+    private var minPhi: Double?
+    private var maxPhi: Double?
     private var longestInterval: Int64?
     /// The longest timeout in intervals of its node.
     private var mostIntervals = 0.0
@@ -30,6 +33,11 @@ package struct TimeoutSummary: Sendable {
     package mutating func add(_ node: NodeTimeout) {
         nodes += 1
         if node.basis == .maximum { atMaximum += 1 }
+        if node.basis != .maximum, node.basis != .rule { atMinimum += 1 }
+        if let phi = node.thresholdPhi {
+            minPhi = min(phi, minPhi ?? phi)
+            maxPhi = max(phi, maxPhi ?? phi)
+        }
         if let interval = node.interval { longestInterval = max(longestInterval ?? 0, interval) }
         if let next, let interval = node.interval?.seconds,
             next.minimum.seconds(atInterval: interval) >= next.bound.seconds(atInterval: interval)
@@ -50,11 +58,18 @@ package struct TimeoutSummary: Sendable {
     /// - Complexity: O(n log n) in the number of nodes.
     package var range: TimeoutRange {
         let ascending = timeouts.sorted()
-        return TimeoutRange(
+        var range = TimeoutRange(
             nodes: nodes, minSeconds: ascending.first?.seconds,
             medianSeconds: ascending.isEmpty ? nil : ascending[ascending.count / 2].seconds,
             maxSeconds: ascending.last?.seconds, atMaximum: atMaximum)
+        range.atMinimum = atMinimum > 0 ? atMinimum : nil
+        range.minPhi = minPhi
+        range.maxPhi = maxPhi
+        return range
     }
+
+    /// Nil if no timeout is known.
+    package var knownRange: TimeoutRange? { timeouts.isEmpty ? nil : range }
 
     /// More intervals than this are hardly meant: a heartbeat per second would be missing for minutes.
     private static let manyIntervals = 100.0
@@ -62,7 +77,7 @@ package struct TimeoutSummary: Sendable {
     private static let shortTimeout: Int64 = 5_000_000_000  // ns
 
     /// Why the policy is hardly useful for these nodes.
-    fileprivate func warnings(of policy: Policy, level: String) -> [String] {
+    fileprivate func warnings(of policy: Policy, level: String, afterDay: TimeoutRange?) -> [String] {
         var warnings = [policy.warning(level: level, interval: longestInterval)].compactMap(\.self)
         if mostIntervals > Self.manyIntervals {
             warnings.append(
@@ -73,7 +88,8 @@ package struct TimeoutSummary: Sendable {
                 "the levels \(level) and \(next.name) may now expire together for \(counted(reachingNext, "node")); "
                     + "to keep them apart, give \(next.name) a longer timeout too")
         }
-        if settled.all > 0, settled.atMaximum == settled.all {
+        let staysAtMaximum = afterDay?.atMaximum == afterDay?.nodes
+        if settled.all > 0, settled.atMaximum == settled.all, staysAtMaximum {
             warnings.append("all nodes have the longest timeout that the policy allows, so their timeouts do not adapt")
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
@@ -95,6 +111,12 @@ public struct TimeoutRange: Codable, Hashable, Sendable {
     public var maxSeconds: Double?
     /// Number of nodes whose timeout is the maximum, because the policy alone would need longer.
     public var atMaximum: Int?
+    /// Number of nodes whose timeout a minimum has raised, also one for regular stalls or batches; nil if there are none.
+    public var atMinimum: Int?
+    /// The lowest threshold among the nodes: the φ that a silence reaches when the timeout expires.
+    public var minPhi: Double?
+    /// The highest such threshold.
+    public var maxPhi: Double?
 
     package init(
         nodes: Int, minSeconds: Double?, medianSeconds: Double?, maxSeconds: Double?, atMaximum: Int? = nil
@@ -108,6 +130,9 @@ public struct TimeoutRange: Codable, Hashable, Sendable {
         case medianSeconds = "median_seconds"
         case maxSeconds = "max_seconds"
         case atMaximum = "at_maximum"
+        case atMinimum = "at_minimum"
+        case minPhi = "min_phi"
+        case maxPhi = "max_phi"
     }
 }
 
@@ -163,18 +188,28 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
     public var origin: String
     /// The timeouts of the nodes in the scope of the request.
     public var allows: TimeoutRange
+    /// Their timeouts after a further day in which they stay as they are; nil if the detector cannot tell.
+    public var afterDay: TimeoutRange?
     /// Why the policy is valid, but hardly useful; nil if it is not, and for a default.
     public var warning: String?
     /// Number of jobs that keep their own rule in spite of a policy for all nodes; nil if there are none.
     public var jobs: Int?
 
+    private enum CodingKeys: String, CodingKey {
+        case level, policy, origin, allows, warning, jobs
+        case afterDay = "after_day"
+    }
+
     /// - Parameter timeouts: Those of the nodes in the scope of the request.
     package init(
-        level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary, risks: [String] = []
+        level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary,
+        afterDay: TimeoutRange? = nil, risks: [String] = []
     ) {
         allows = timeouts.range
+        self.afterDay = afterDay
         let isDefault = effectivePolicy.origin.source == .standard
-        let warnings = isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level) + risks
+        let warnings =
+            isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level, afterDay: afterDay) + risks
         warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
         (self.level, self.policy, self.origin) = (
             level, effectivePolicy.policy.description, effectivePolicy.origin.description
@@ -186,23 +221,55 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
 
 extension TimeoutRange: CustomStringConvertible {
     public var description: String {
-        guard let least = minSeconds, let median = medianSeconds, let greatest = maxSeconds else {
+        guard let times else {
             return nodes == 0 ? "no node has this policy yet" : "not known yet (\(counted(nodes, "node")))"
         }
         var count = counted(nodes, "node")
         if let atMaximum, atMaximum > 0 {
             count += "; \(atMaximum) \(atMaximum == 1 ? "has" : "have") the longest timeout that the policy allows"
         }
-        let (shortest, longest) = (least.formattedDuration, greatest.formattedDuration)
-        if shortest == longest { return "\(shortest) (\(count))" }
-        return "\(shortest) to \(longest), median \(median.formattedDuration) (\(count))"
+        return "\(times) (\(count))"
+    }
+
+    private var times: String? {
+        guard let shortest = minSeconds?.formattedDuration, let longest = maxSeconds?.formattedDuration,
+            let median = medianSeconds?.formattedDuration
+        else { return nil }
+        return shortest == longest ? shortest : "\(shortest) to \(longest), median \(median)"
+    }
+
+    /// The thresholds of φ, such as `3.9 to 4.2`.
+    package var thresholds: String? {
+        guard let lowest = minPhi?.formattedToThreeDigits, let highest = maxPhi?.formattedToThreeDigits else {
+            return nil
+        }
+        return lowest == highest ? lowest : "\(lowest) to \(highest)"
+    }
+
+    /// Says which bounds decide, and where these timeouts will settle. Each sentence begins with a space.
+    package func outlook(afterDay: TimeoutRange?) -> String {
+        var text = decidingBounds.map { " At present, \($0) instead of the threshold." } ?? ""
+        guard let afterDay, let times = afterDay.times else { return text }
+        let subject = nodes == 1 ? "the node stays as it is" : "the nodes stay as they are"
+        text += " If \(subject), the timeout will settle at about \(times) within a day."
+        if let bounds = afterDay.decidingBounds { text += " Then \(bounds) instead of the threshold." }
+        return text
+    }
+
+    private var decidingBounds: String? {
+        func clause(_ bound: String, _ count: Int?) -> String? {
+            guard let count, count > 0 else { return nil }
+            return "the \(bound) decides" + (count == nodes ? "" : " for \(counted(count, "node"))")
+        }
+        let clauses = [clause("minimum", atMinimum), clause("maximum", atMaximum)].compactMap(\.self)
+        return clauses.isEmpty ? nil : clauses.joined(separator: " and ")
     }
 }
 
 extension TuneAnswer {
     /// The policy, the timeouts, and the warning in one sentence each, for people.
     public var sentence: String {
-        "Level \(level): the effective policy is now \(PolicyName.of(policy)) (\(origin)). Timeout: \(allows)."
+        "Level \(level): the effective policy is now \(PolicyName.of(policy)) (\(origin)). Timeout: \(allows).\(allows.outlook(afterDay: afterDay))"
             + (jobs.map { " " + Explanation.ownRule(ofJobs: $0) } ?? "")
             + (warning.map { " Warning: \($0)." } ?? "")
     }

@@ -61,6 +61,11 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
     package var summary: String?
     /// What the setting does that the user may not expect; nil if there is nothing.
     package var warnings: [String]?
+    /// The timeouts that the proposed policy gives now, and after a further day. They are nil if none is known.
+    package var allows: TimeoutRange?
+    package var afterDay: TimeoutRange?
+    /// The same in words.
+    package var outlook: String?
 
     package init(
         level: String, before: Outcome, after: Outcome, closingMistakes: Int? = nil, seconds: Double, nodes: Int
@@ -69,7 +74,8 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
         (self.closingMistakes, self.seconds, self.nodes) = (closingMistakes, seconds, nodes)
     }
     private enum CodingKeys: String, CodingKey {
-        case level, before, after, seconds, nodes, jobs, job, effect, summary, warnings
+        case level, before, after, seconds, nodes, jobs, job, effect, summary, warnings, allows, outlook
+        case afterDay = "after_day"
         case closingMistakes = "closing_mistakes"
     }
 }
@@ -97,7 +103,7 @@ extension WhatIfAnswer {
                 "\(label) \(PolicyName.of(outcome.policy)): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
                 + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
         }
-        var lines = summary.map { [$0] } ?? []
+        var lines = [summary, outlook].compactMap(\.self)
         lines += (warnings ?? []).map { "Warning: \($0)." }
         guard seconds > 0 else { return lines }
         lines += [

@@ -102,6 +102,13 @@ package struct AdaptiveModel: ArrivalModel {
         pace.follow(announcement: contract.announced, after: former)
     }
 
+    /// Turns a copy of the model into a forecast, for a node that stays as it is.
+    mutating func age(byGaps gaps: Int) {
+        histogram = histogram.continued(byGaps: gaps, age: samples)
+        samples += gaps
+        pace.assumeUsualScale()
+    }
+
     // MARK: φ
 
     @inline(always) var distribution: GapDistribution { GapDistribution(histogram, pace: pace, age: samples) }
@@ -170,8 +177,10 @@ package struct AdaptiveModel: ArrivalModel {
     /// The silence at which φ reaches a level's threshold, in nanoseconds.
     @inline(always) private mutating func silenceAtThreshold(of level: AdaptiveLevel, under rule: TimeoutRule) -> Int64
     {
-        if case .phi(let fixed) = rule.rule { return silence(untilPhi: fixed) }
-        return pace.silence(until: Double(level.threshold ?? 0))
+        switch rule.rule {
+        case .phi(let fixed), .threshold(let fixed): silence(untilPhi: fixed)
+        case .price, .mistakes, .timeout: pace.silence(until: Double(level.threshold ?? 0))
+        }
     }
 
     @inline(never) private mutating func silence(untilPhi threshold: Double) -> Int64 {

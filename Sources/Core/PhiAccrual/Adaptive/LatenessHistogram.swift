@@ -25,6 +25,9 @@ struct LatenessHistogram: Sendable {
     /// A smaller count is dropped. Otherwise it would become a subnormal number, with which processors compute slowly.
     private static let smallestCount: Float = 1e-6
 
+    init() {}
+    init(counts: InlineArray<64, Float>) { self.counts = counts }
+
     // MARK: Edges
 
     /// The lateness at each edge.

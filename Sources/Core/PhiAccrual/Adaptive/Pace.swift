@@ -179,6 +179,9 @@ struct Pace: Sendable {
     /// The sender's schedule starts anew at its last heartbeat.
     mutating func restartSchedule() { delay = .zero }
 
+    /// Sets the peak so that the scale has its mean width.
+    mutating func assumeUsualScale() { peak = max(mean, meanStretch * meanStretch * interval) }
+
     /// The pace changes in proportion to the announcement, unless the announcement was only corrected to the node's real pace.
     mutating func follow(announcement announced: TimeSpan, after former: TimeSpan) {
         guard isKnown, former > .zero, announced > .zero else { return }

@@ -108,6 +108,8 @@ package protocol ArrivalModel: Sendable {
     func timeoutBasis(in levelState: LevelState) -> TimeoutBasis
     /// Why the timeout of the first level is well above its minimum; nil if it is not. It may take a few milliseconds.
     func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState]) -> LongTimeout?
+    /// The timeout of a level after a further day in which the node stays as it is; nil if the model cannot tell.
+    func timeoutAfterDay(atLevel level: Int, _ thresholds: Span<Threshold>, _ levelStates: [LevelState]) -> NodeTimeout?
     /// The recurring stalls that the model has learned, and how the node differs from what it announces.
     /// The threshold and the timeout, in nanoseconds, are those of the first level.
     func lessons(under threshold: Threshold, timeout: Int64) -> [Lesson]
@@ -222,6 +224,9 @@ extension BaselineModel {
     package func longTimeout(
         _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState]
     ) -> LongTimeout? { nil }
+    package func timeoutAfterDay(atLevel level: Int, _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState])
+        -> NodeTimeout?
+    { nil }
     package func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64? { nil }
     package func isBudgetInfeasible(in levelState: NoLevelState) -> Bool { false }
     package func shortfall(of threshold: Threshold, in levelState: NoLevelState, within maximum: Int64?)

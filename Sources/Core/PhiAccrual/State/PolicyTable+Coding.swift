@@ -25,13 +25,15 @@ extension Policy: BinaryCodable {
     private static let extended: UInt8 = 3
     /// A price with a budget of young nodes, followed by its bounds; and a plain timeout.
     private static let (priceWithYouth, plainTimeout): (UInt8, UInt8) = (6, 7)
+    /// A threshold under the contract, followed by its bounds.
+    private static let fixedThreshold: UInt8 = 8
 
     /// What a budget has beside its rate in kind 2; nil if that kind cannot say it.
     private var plainMaximum: Int64?? {
         guard after == nil else { return .none }
         switch (rule, within) {
         case (.mistakes(let budget), _) where budget.initially != nil: return .none
-        case (.price(_, .some), _): return .none
+        case (.price(_, .some), _), (.threshold, _): return .none
         case (_, nil): return .some(nil)
         case (.mistakes, .time(let time)): return .some(time)
         default: return .none
@@ -44,6 +46,9 @@ extension Policy: BinaryCodable {
         switch rule {
         case .phi(let phi):
             writer.write(0 + offset)
+            writer.write(phi)
+        case .threshold(let phi):
+            writer.write(Self.fixedThreshold)
             writer.write(phi)
         case .price(let price, let initially):
             writer.write(initially == nil ? 1 + offset : Self.priceWithYouth)
@@ -63,10 +68,11 @@ extension Policy: BinaryCodable {
         writer.write(within) { $0.write($1) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        let kind = try reader.integer(UInt8.self, in: 0...Self.plainTimeout)
+        let kind = try reader.integer(UInt8.self, in: 0...Self.fixedThreshold)
         let isExtended = kind >= Self.extended
         switch kind {
         case 0, Self.extended: self = .phi(try reader.double(in: .leastNonzeroMagnitude...Policy.maxPhi))
+        case Self.fixedThreshold: self.init(.threshold(try reader.double(in: .leastNonzeroMagnitude...Policy.maxPhi)))
         case 1, 1 + Self.extended, Self.priceWithYouth:
             let price = try reader.double(in: .leastNonzeroMagnitude...Policy.maxPrice)
             self.init(.price(price, initially: kind == Self.priceWithYouth ? try reader.state() : nil))

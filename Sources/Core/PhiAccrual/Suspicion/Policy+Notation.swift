@@ -1,7 +1,7 @@
 // How policies are written.
 
 extension Policy: CustomStringConvertible {
-    /// Reads the notation used in options, files, and messages: `phi=8`, `price=1000`, `mistakes=1/30d`, or
+    /// Reads the notation used in options, files, and messages: `threshold=4`, `phi=8`, `price=1000`, `mistakes=1/30d`, or
     /// `mistakes=1/10000hb` (per heartbeats), each with bounds such as `after=2s` and `within=5x`; or a plain
     /// `timeout=5s` or `timeout=3x`.
     public init(parsing text: String) throws(InvalidPolicy) {
@@ -15,6 +15,7 @@ extension Policy: CustomStringConvertible {
         let rule =
             switch rule {
             case .phi(let phi): "phi=\(phi.notation)"
+            case .threshold(let phi): "threshold=\(phi.notation)"
             case .price(let price, let initially):
                 "price=\(price.notation)" + (initially.map { ",initially=\($0)" } ?? "")
             case .timeout(let timeout): "timeout=\(timeout)"
@@ -48,7 +49,7 @@ private struct Parts {
             let known: [String] =
                 switch rule {
                 case .mistakes, .price: ["initially", "after", "within"]
-                case .phi: ["after", "within"]
+                case .phi, .threshold: ["after", "within"]
                 case .timeout: []
                 }
             if let other = names.dropFirst().first(where: { !known.contains($0) }) {
@@ -66,6 +67,7 @@ private struct Parts {
         get throws(Unreadable) {
             switch names.first {
             case "phi": return .phi(try number("phi", upTo: Policy.maxPhi))
+            case "threshold": return .threshold(try number("threshold", upTo: Policy.maxPhi))
             case "price":
                 let price = try number("price", upTo: Policy.maxPrice)
                 let isStated = values["initially"] ?? "stated" == "stated"

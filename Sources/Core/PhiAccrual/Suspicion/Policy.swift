@@ -5,6 +5,8 @@ public struct Policy: Hashable, Sendable {
     package enum Rule: Hashable, Sendable {
         /// Suspect as soon as φ reaches this threshold: above 0, at most `maxPhi`.
         case phi(Double)
+        /// The same, but under the node's `Contract`, and with a default minimum.
+        case threshold(Double)
         /// Suspect at the deadline that minimises the timeout plus this price times the probability of a mistake. The
         /// price is counted in intervals between heartbeats: at 1000, avoiding a mistake is worth 1000 intervals of
         /// waiting. Above 0, at most `maxPrice`. With `initially`, a young node follows that budget instead.
@@ -85,7 +87,15 @@ public struct Policy: Hashable, Sendable {
     }
 
     /// The φ threshold; nil for policies that use more than φ.
-    package var phi: Double? { if case .phi(let phi) = rule { phi } else { nil } }
+    package var phi: Double? {
+        switch rule {
+        case .phi(let phi), .threshold(let phi): phi
+        case .price, .mistakes, .timeout: nil
+        }
+    }
+
+    /// Whether the detector chooses the threshold.
+    package var isAdapting: Bool { TimeoutRule(self).needsChoice }
 
     /// The stated bounds on the timeout. A plain timeout is both.
     package var bounds: (after: TimeoutBound?, within: TimeoutBound?) {
@@ -166,7 +176,7 @@ public struct InvalidPolicy: Error, Hashable, Sendable, CustomStringConvertible 
 
     init(text: String, reason: String) {
         (self.text, self.reason) = (text, reason)
-        examples = "'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'"
+        examples = "'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'threshold=4'"
     }
     /// A policy that is valid, but not for the chosen detector.
     package init(_ policy: Policy, refusedBecause reason: String) {

@@ -18,8 +18,8 @@ package struct TimeoutRule: Hashable, Sendable {
     @inline(__always) var isOrdered: Bool { level > 0 }
     /// The place of its level among the node's levels.
     let level: Int
-    /// Whether the node's `Contract` bounds the timeout, and whether the timeout covers recurring stalls. That is so for a price with
-    /// a minimum, which is the form of the default policies. All other policies state how rare a mistake must be, or a plain timeout.
+    /// Whether the node's `Contract` bounds the timeout, and whether the timeout covers recurring stalls. That is so for `threshold=`,
+    /// and for a price with a minimum, which is the form of the default policies.
     let isUnderContract: Bool
 
     /// The rule of a policy alone, without any default: no maximum, and no budget for young nodes, unless stated.
@@ -28,13 +28,19 @@ package struct TimeoutRule: Hashable, Sendable {
     private init(_ policy: Policy, initially standard: MistakeBudget.Rate?, level: Int) {
         rule = policy.rule
         self.level = level
-        isUnderContract = if case .price = policy.rule { policy.bounds.after != nil } else { false }
+        switch policy.rule {
+        case .threshold:
+            isUnderContract = true
+            minimum = Limit(.intervals(Double(Self.minimumOfYoung)))
+        case .price: isUnderContract = policy.after != nil
+        case .phi, .mistakes, .timeout: isUnderContract = false
+        }
         if let after = policy.bounds.after { minimum = Limit(after) }
         if let within = policy.bounds.within { maximum = Limit(within) }
         switch policy.rule {
         case .mistakes(let budget): initially = if let stated = budget.initially { stated.rate } else { standard }
         case .price(_, let stated): initially = stated
-        case .phi, .timeout: initially = nil
+        case .phi, .threshold, .timeout: initially = nil
         }
     }
 
@@ -100,7 +106,7 @@ package struct TimeoutRule: Hashable, Sendable {
     @inline(__always) var needsChoice: Bool {
         switch rule {
         case .price, .mistakes: true
-        case .phi, .timeout: false
+        case .phi, .threshold, .timeout: false
         }
     }
 
@@ -119,7 +125,7 @@ package struct TimeoutRule: Hashable, Sendable {
         switch rule {
         case .mistakes(let budget): budget.rate.perHeartbeat(interval: Double(interval.nanoseconds))
         case .price(let price, _): 1 / price
-        case .phi, .timeout: 1
+        case .phi, .threshold, .timeout: 1
         }
     }
 

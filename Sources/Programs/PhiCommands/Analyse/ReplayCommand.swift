@@ -12,6 +12,8 @@ struct ReplayCommand: ParsableCommand {
         commandName: "replay",
         abstract: "Replay a trace or a recording through a detector, and report its quality of service.",
         discussion: """
+            'phi replay FILE' says how many false suspicions Phi would have made, and how soon it finds a crash. Add --threshold or --policy to try a setting.
+
             The time comes from the trace, so a day replays in seconds, always with the same result. A suspicion counts as an \
             outage, and not as a false suspicion, if the node restarted or was paused, or if the last of several levels \
             would have suspected it without --policy.
@@ -26,6 +28,7 @@ struct ReplayCommand: ParsableCommand {
 
             Examples:
             phi replay day.csv.gz --policy mistakes=1/10000hb --deadlines deadlines.csv
+            phi replay day.csv.gz --threshold 4
             phi replay recordings --suggest
             phi replay recordings --policy after=7s --group edge
             phi replay recordings --detector akka
@@ -59,6 +62,7 @@ struct ReplayCommand: ParsableCommand {
             """,
         transform: PolicySetting.init)
     var policy: PolicySetting?
+    @OptionGroup var threshold: ThresholdOption
     @Flag(help: "Suggest settings for nodes that were often suspected and came back by themselves.")
     var suggest = false
     @OptionGroup var nodes: SelectionOptions
@@ -101,13 +105,15 @@ struct ReplayCommand: ParsableCommand {
         guard warmUp >= 0 else { throw ValidationError("--warm-up must be at least 0, found \(warmUp)") }
         let detector = detector ?? .adaptive(.init())
         try profile?.validate(for: detector)
-        try detector.validate(policy: policy?.whole)
+        let policy = try threshold.setting(with: policy)
+        try detector.validate(policy: policy?.edit.wholePolicy)
         guard !suggest || policy?.level == nil else {
             throw ValidationError("--suggest is about the first level: leave out the level in --policy")
         }
     }
 
     func run() throws {
+        let policy = try threshold.setting(with: policy)
         let input = try reading.files([trace])[0]
         let isExact = input.isRecording && detector == nil && profile == nil && interval == nil && !jobs.isJob
         // Without --detector, a recording keeps its detector and its levels.
@@ -120,8 +126,10 @@ struct ReplayCommand: ParsableCommand {
         try profile?.validate(for: stated)
         let needsLevels = recorded != nil && (!isExact || policy != nil)
         let levels = try (needsLevels ? CheckpointSummary.first(of: trace)?.levels : nil) ?? Level.standard(for: stated)
-        let question = try question(about: levels)
-        let tried = try Parsing.explained { try question.edit?.applied(to: levels[question.level].policy) }
+        let question = try question(trying: policy, about: levels)
+        let tried = try Parsing.explained {
+            try question.edit?.applied(in: PolicyTable(levels: levels), to: .everyone, level: question.level)
+        }
         try stated.validate(policy: tried)
 
         var chosen = (tried ?? (recorded == nil ? levels[0].policy : nil))?.phi.map(stated.with(threshold:)) ?? stated
@@ -133,7 +141,7 @@ struct ReplayCommand: ParsableCommand {
         try chosen.open(&run)
     }
 
-    private func question(about levels: [Level]) throws -> ReplayQuestion {
+    private func question(trying policy: PolicySetting?, about levels: [Level]) throws -> ReplayQuestion {
         var question = ReplayQuestion(edit: policy?.edit)
         question.nodes = try nodes.selection
         guard let name = policy?.level else { return question }

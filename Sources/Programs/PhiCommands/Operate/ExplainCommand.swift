@@ -3,6 +3,7 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiHeartbeatProtocol
+import PhiPlatform
 import PhiWatching
 
 struct ExplainCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct ExplainCommand: ParsableCommand {
         commandName: "explain",
         abstract: "Explain why a node is trusted or suspected.",
         discussion: """
-            Prints the current state of the node, its timeout at each level, and its last verdicts with their reasons. \
+            Prints the current state of the node, its timeout at each level, and its last verdicts with their reasons. On a terminal, it draws φ against the silence. \
             If 'phi tune --suggest' has a setting for the node, that follows.
 
             Example: phi explain edge/edge-1
@@ -31,8 +32,9 @@ struct ExplainCommand: ParsableCommand {
                 .explain(node), amendingJSON: { try addAdvice(for: node, to: $0) },
                 asText: { (answer: ExplainAnswer) in
                     let advice = advice(for: node)
+                    let chart = Console.isTerminal ? PhiChart(answer, hasUnicode: Terminal.hasUnicode) : nil
                     let paragraphs = [
-                        answer.sentences, answer.verdicts.map { text.line($0, namesNode: false) },
+                        answer.sentences, chart?.lines ?? [], answer.verdicts.map { text.line($0, namesNode: false) },
                         advice.suggestions.flatMap(\.lines) + advice.notes,
                     ]
                     return Array(paragraphs.filter { !$0.isEmpty }.joined(separator: [""]))

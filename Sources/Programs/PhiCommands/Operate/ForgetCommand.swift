@@ -1,6 +1,7 @@
 import ArgumentParser
 import PhiAccrual
 import PhiClient
+import PhiCommandSupport
 import PhiHeartbeatProtocol
 
 struct ForgetCommand: ParsableCommand {
@@ -23,11 +24,16 @@ struct ForgetCommand: ParsableCommand {
     @OptionGroup var service: RequestOptions
 
     func run() throws {
+        service.warnOfLongTimeout("to remove nodes by their age, use 'phi detect --retention'")
         let targets = state.isEmpty ? try nodes.all.targets(at: service) : try nodesInState().map(NodeTarget.node)
         try service.answer(targets, DetectorRequest.forget) { (answer: ForgetAnswer) in
-            "\(answer.node) was removed" + (answer.expected == true ? Self.advice(about: "it") : "")
+            if answer.sending == true { Self.warnOfReturn("\(answer.node) still sends") }
+            return "\(answer.node) was removed" + (answer.expected == true ? Self.advice(about: "it") : "")
         } forSelection: { selection, answer in
-            "\(counted(answer.nodes, "node")) of \(selection) \(answer.nodes == 1 ? "was" : "were") removed"
+            if let count = answer.sending {
+                Self.warnOfReturn(count == 1 ? "1 node still sends" : "\(count) nodes still send")
+            }
+            return "\(counted(answer.nodes, "node")) of \(selection) \(answer.nodes == 1 ? "was" : "were") removed"
                 + (answer.expected.map { Self.advice(about: "\($0) of them") } ?? "")
         }
     }
@@ -52,6 +58,11 @@ struct ForgetCommand: ParsableCommand {
             throw service.failure("none of \(selection) is \(states.joined(separator: " or ")), so nothing was changed")
         }
         return Set(found).sorted { $0.description < $1.description }
+    }
+
+    private static func warnOfReturn(_ subject: String) {
+        Console.warn(
+            "\(subject) heartbeats, and will be back at once: stop the sender first, or use 'phi pause NODE --for 1h'")
     }
 
     private static func advice(about nodes: String) -> String {

@@ -12,6 +12,8 @@ struct HistoryCommand: ParsableCommand {
         abstract:
             "Show what happened: suspicions, holds, restarts, changes by operators, and the detector's own starts.",
         discussion: """
+            'phi history web-1 --since 2h' shows what happened to a node. --availability sums up its outages instead.
+
             With 'phi detect --state DIR', the detector keeps a history of 30 days, or as long as 'limits.history' in its \
             configuration says. Without a state directory, it has only its last events. First heartbeats of new nodes are summarised in one line per group and second.
 
@@ -56,6 +58,7 @@ struct HistoryCommand: ParsableCommand {
     }
 
     func run() throws {
+        service.warnOfLongTimeout("for a period, use --since")
         var client = try service.makeClient()
         var request = try request(at: .now)
         if availability { return try printAvailability(of: request, from: &client) }
@@ -76,6 +79,11 @@ struct HistoryCommand: ParsableCommand {
         }
         if !hasEntries, !request.nodes.selectsAll {
             Console.note("there are no events of \(request.nodes) in this time")
+            if let name = request.nodes.bareName { service.warnIfGroup(name) }
+        }
+        if !hasEntries, let level, let status = try? client.status(within: .seconds(3)) {
+            let levels = status.levels.map(\.name)
+            if !levels.contains(level) { Console.warn(ControlError(unknown: "level", level, expected: levels).message) }
         }
         if isMemoryOnly {
             Console.note(

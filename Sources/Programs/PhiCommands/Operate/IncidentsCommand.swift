@@ -38,6 +38,8 @@ struct IncidentsCommand: ParsableCommand {
     }
 
     func run() throws {
+        service.warnOfLongTimeout("for a period, use --since")
+        if let name = try nodes.selection.bareName { service.warnIfGroup(name) }
         var client = try service.makeClient()
         let timeout = service.timeout ?? .seconds(10)
         let period = try period

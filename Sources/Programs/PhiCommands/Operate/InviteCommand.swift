@@ -102,6 +102,9 @@ struct InviteCommand: ParsableCommand {
         if list { return try InvitationUsers(inState: path).show(keys.entries(), asJSON: json) }
         if let revoke { return try self.revoke(revoke, in: keys, InvitationUsers(inState: path)) }
 
+        for word in nodes where ["list", "revoke", "operator", "subscriber"].contains(word) {
+            Console.warn("this invites a group with the name \(word): for the option, write 'phi invite --\(word)'")
+        }
         let role: Invitation.Purpose = subscriber ? .subscriber : .operator
         let stated = address.compactMap { DetectorAddress($0, defaultPort: detector.address.port) }
         var invitation = Invitation(

@@ -58,6 +58,10 @@ struct KeygenCommand: ParsableCommand {
             try [NewFile(path: "\(name).token", text: token.text + "\n", isSecret: true)].create()
             return Console.print("\(token.writtenHash) read \(title)")
         }
+        if ["init", "token", "ping"].contains(name) {
+            Console.warn(
+                "this makes a key pair with the name \(name): for the option, write 'phi keygen --\(name) NAME'")
+        }
         let key = try CurveSecretKey()
         try key.files(at: name, title: title).create()
         Console.print(key.publicKey.description)

@@ -12,6 +12,8 @@ struct PauseCommand: ParsableCommand {
         commandName: "pause",
         abstract: "Pause nodes: announce that they will be absent, so that they are not suspected.",
         discussion: """
+            'phi pause web-1 --for 1h' silences a node for maintenance.
+
             The detector does not suspect paused nodes. A pause ends after the given time, or with 'phi resume'. With \
             --until-heard, the pause of a node also ends when the node was away and has sent three heartbeats since. The \
             detector publishes an event when the pause of a node begins, and when it ends. A pause of a pattern, a group, or \
@@ -89,6 +91,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     func run() throws {
+        service.warnOfLongTimeout("for the length of the pause, use --for")
         if list { return try printList() }
         let (times, now) = (times.text(), Timestamp.now)
         try service.answer(nodes.all.targets(at: service)) {

@@ -14,6 +14,8 @@ struct RecordCommand: AsyncParsableCommand {
         commandName: "record",
         abstract: "Record heartbeats, or export a recording as a trace.",
         discussion: """
+            To record beside a detector, start it with --record DIR, because only one program can have the port for heartbeats.
+
             With a directory, the command receives heartbeats itself, and records them until you stop it. With --on or --off, \
             a detector that was started with 'phi detect --record DIR' starts or stops its own recording. --control, \
             --timeout, and --json apply only then.
@@ -106,7 +108,13 @@ struct RecordCommand: AsyncParsableCommand {
         raiseOpenFileLimit()
         let logger = LogFormat.logfmt.logger(label: "phi.record")
         let access = try await roles.access(with: detector.keys, at: heartbeats + connect, logger: logger)
-        let service = try DetectorService(configuration, access: access, logger: logger)
+        let service: DetectorService
+        do {
+            service = try DetectorService(configuration, access: access, logger: logger)
+        } catch let error as ZeroMQError where error.code == EADDRINUSE {
+            Console.error("if a detector has this port, let it record: start it with 'phi detect --record \(folder)'")
+            throw error
+        }
         Console.note(
             "recording heartbeats received at \(service.endpoints.heartbeats.joined(separator: ", ")) in \(folder)")
         await untilStopped { [time] in try? await Task.sleep(for: time ?? .forever) }

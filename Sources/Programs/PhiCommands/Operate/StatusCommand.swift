@@ -12,6 +12,8 @@ struct StatusCommand: AsyncParsableCommand {
         commandName: "status",
         abstract: "Show open incidents, which nodes need attention, and the totals of each group.",
         discussion: """
+            The first line says whether all is well. --all lists every node, with its φ beside the first level's threshold.
+
             The table begins with suspected nodes. Then it lists nodes whose suspicion is held, late nodes, paused nodes, and \
             expected nodes that were not heard yet. For each level, it shows the state, and since when, or how much time is left \
             until the node is suspected. A node is 'late' if it has been silent for longer than two intervals, and for longer \
@@ -67,6 +69,8 @@ struct StatusCommand: AsyncParsableCommand {
         var warnings: [String] = []
         /// Whether the user has selected nodes, and the detector knows none of them.
         var lacksSelection = false
+        /// The verdict on the whole fleet, for a terminal.
+        var headline: String?
 
         /// Only the service has former keys. The names of labels and levels are the user's.
         var json: [UInt8] {
@@ -149,6 +153,7 @@ struct StatusCommand: AsyncParsableCommand {
         let degraded = try degradedNodes(in: report, &client)
         report.warnings =
             report.service.warningsOfFilters(among: report.nodes, asked: selection) + (report.service.advice ?? [])
+        if Console.isTerminal, !json { addVerdict(to: &report, of: selection, &client) }
         report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         report.lacksSelection =
             selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty
@@ -162,6 +167,17 @@ struct StatusCommand: AsyncParsableCommand {
         let selected = degraded.isEmpty ? [] : Set(report.nodes.map { [$0.group, $0.node] })
         report.degraded = degraded.filter { selected.contains([$0.group, $0.node]) }
         return report
+    }
+
+    /// A detector that is too old or too busy for an overview gives no headline.
+    private func addVerdict(to report: inout Report, of selection: NodeSelection, _ client: inout ControlClient) {
+        if let overview: OverviewAnswer = try? client.request(.overview(OverviewRequest(limit: 1)), within: timeout) {
+            report.headline =
+                TopHeadline(overview: overview, text: TerminalText(hasUnicode: Terminal.hasUnicode)).lines().first
+        }
+        let nodes = report.nodes.filter { selection.admits(group: $0.group ?? "") }
+        let alerted = report.incidents.filter { $0.kind == .group }.compactMap(\.group)
+        report.warnings += StatusTable.warningsOfLeftGroups(among: nodes, except: alerted).prefix(10)
     }
 
     /// A selection must not change what is usual in a group, so this needs all nodes.
@@ -207,7 +223,9 @@ struct StatusCommand: AsyncParsableCommand {
         var table = StatusTable(levels: report.service.levels.map(\.name), times: times.text(), limit: limit)
         // Who asks for a node by its name or state wants to see it.
         table.listsAll = all || !nodes.all.node.isEmpty || !state.isEmpty
+        table.isForPeople = Console.isTerminal
         var lines = Self.lines(report.service)
+        if table.isForPeople { lines[0] = "detector: " + lines[0] }
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
         lines.insert(
             contentsOf: report.problems.filter { !$0.hasOwnView }.map { Colour.red($0.text.escapingControls) }, at: 1)
@@ -218,6 +236,10 @@ struct StatusCommand: AsyncParsableCommand {
         lines += degraded.map(\.sentence)
         if degraded.count < report.degraded.count {
             lines.append("… and \(counted(report.degraded.count - degraded.count, "more degraded node"))")
+        }
+        if let headline = report.headline {
+            let selectsAll = (try? nodes.selection.selectsAll) ?? true
+            lines.insert(selectsAll ? headline : "whole fleet: \(headline)", at: 0)
         }
         return lines + table.lines(report.nodes)
     }

@@ -3,14 +3,16 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiHeartbeatProtocol
+import PhiTuning
 
 struct TuneCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tune",
-        abstract: "Show or change policies while the detector runs.",
+        abstract: "Show or change thresholds and timeouts while the detector runs.",
         discussion: """
-            Without a setting, the command shows the policy of each level, and the timeouts that it gives. --json has the \
-            whole notation of the default policies.
+            A node is suspected when its φ reaches a threshold, which adapts by default. Without a setting, the command shows \
+            the thresholds and the timeouts. --threshold 4 fixes the threshold, so that about one heartbeat in 10^4 is too late. \
+            --unset undoes a setting.
 
             timeout=5s sets a fixed timeout. after=7s sets only the minimum timeout of the present policy, and \
             within=5s only the maximum. A setting applies at once to the first level, unless it begins with the name of \
@@ -24,12 +26,14 @@ struct TuneCommand: ParsableCommand {
             A pattern or a label gives the setting to each node that matches now, with one answer for each. --group alone also covers later nodes.
 
             Examples:
+            phi tune --threshold 4 --group edge
+            phi tune edge-1 timeout=10s
             phi tune --suggest
             phi tune --what-if after=7s --group edge
             phi tune after=7s --group edge
             phi tune evict=timeout=1m
             phi tune suspect=mistakes=1/7d,within=5s
-            phi tune --unset suspect --group edge
+            phi tune --unset --group edge
             """)
 
     @Argument(
@@ -37,15 +41,16 @@ struct TuneCommand: ParsableCommand {
             "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m. A word without '=' is the same as --node.",
             valueName: "setting"))
     var words: [String] = []
-    @Option(help: ArgumentHelp("Remove the policy that 'phi tune' set at this level.", valueName: "level"))
+    @OptionGroup var threshold: ThresholdOption
+    @Option(
+        defaultAsFlag: TuneRemoval.everyLevel, parsing: .next,
+        help: ArgumentHelp("Remove what 'phi tune' has set for the selected nodes.", valueName: "level"))
     var unset: String?
     @Option(
+        defaultAsFlag: Self.otherSetting, parsing: .next,
         help: ArgumentHelp(
-            """
-            Evaluate a setting without applying it, such as after=7s or evict=timeout=1m.
-            """, valueName: "policy"),
-        transform: PolicySetting.init)
-    var whatIf: PolicySetting?
+            "Evaluate a setting without applying it, such as after=7s or --threshold 4.", valueName: "policy"))
+    var whatIf: String?
     @Flag(help: "Suggest settings from the suspicions of the last seven days.")
     var suggest = false
     @OptionGroup var options: SelectionOptions
@@ -56,12 +61,27 @@ struct TuneCommand: ParsableCommand {
     /// All nodes get their new timeouts first: some seconds with a hundred thousand young ones.
     private static let tuneTimeout: Duration = .seconds(60)
 
-    private var nodes: SelectionOptions { options.adding(words.filter { !$0.contains("=") }) }
-    private var setting: PolicySetting? { get throws { try words.first { $0.contains("=") }.map(PolicySetting.init) } }
+    /// The value of --what-if if no word follows it.
+    private static let otherSetting = "the setting"
+
+    /// The word after --what-if is a setting or a node, like the others.
+    private var allWords: [String] {
+        guard let whatIf, whatIf != Self.otherSetting else { return words }
+        return words + [whatIf]
+    }
+    private var nodes: SelectionOptions { options.adding(allWords.filter { !$0.contains("=") }) }
+    private var setting: PolicySetting? {
+        get throws { try threshold.setting(with: allWords.first { $0.contains("=") }.map(PolicySetting.init)) }
+    }
 
     func validate() throws {
-        guard [try setting != nil, unset != nil, whatIf != nil, suggest].count(where: \.self) <= 1 else {
+        let hasTwoSettings = whatIf?.contains("=") == true && words.contains { $0.contains("=") }
+        guard !hasTwoSettings, [try setting != nil || whatIf != nil, unset != nil, suggest].count(where: \.self) <= 1
+        else {
             throw ValidationError("a setting, --unset, --what-if, and --suggest cannot be combined: use one of them")
+        }
+        if try setting == nil, whatIf != nil {
+            throw ValidationError("--what-if needs a setting, such as after=7s, timeout=10s, or --threshold 4")
         }
         guard words.count(where: { $0.contains("=") }) <= 1 else {
             throw ValidationError(
@@ -82,31 +102,40 @@ struct TuneCommand: ParsableCommand {
     }
 
     func run() throws {
+        let removal = try unset.map { try TuneRemoval($0, of: self.nodes, at: service) }
+        let nodes = removal?.nodes ?? nodes
         let scope = try nodes.onlyScope(at: service)
+        if try setting == nil, unset == nil, !suggest, !service.json, let timeout = service.timeout {
+            let meant = "timeout=\(TimeoutBound.time(timeout.nanoseconds))"
+            let advice = scope.map { "run: phi tune \(meant)\($0.options)" } ?? "write \(meant) in its place"
+            Console.warn(
+                "nothing is set, because --timeout only limits the wait for the detector's answer. To set a timeout, \(advice)"
+            )
+        }
         if suggest {
             let selection = try scope.map(NodeSelection.init) ?? nodes.selection
             try service.answer(.suggest(selection), defaultTimeout: Self.tuneTimeout) { (answer: SuggestAnswer) in
                 answer.lines(from: "history")
             }
-        } else if let whatIf {
-            var request = WhatIfRequest(edit: whatIf.edit, level: whatIf.level, scope: scope ?? .everyone)
+        } else if whatIf != nil, let setting = try setting {
+            var request = WhatIfRequest(edit: setting.edit, level: setting.level, scope: scope ?? .everyone)
             // Without names, the detector would take the groups for one name.
             if scope == nil { request.nodes = try nodes.adding(nodes.node.isEmpty ? ["*"] : []).selection }
             try service.answer(.whatIf(request), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
                 answer.sentences
             }
         } else if let scope {
-            try changeOrShow(scope)
+            try changeOrShow(scope, removal)
         } else {
-            try changeOrShow(each: nodes.scopes(at: service))
+            try changeOrShow(each: nodes.scopes(at: service), removal)
         }
     }
 
     /// A scope that is refused does not keep the setting from the others.
-    private func changeOrShow(each scopes: [PolicyScope]) throws {
+    private func changeOrShow(each scopes: [PolicyScope], _ removal: TuneRemoval?) throws {
         var hasRefusal = false
         for scope in scopes {
-            do { try changeOrShow(scope) } catch is ExitCode {
+            do { try changeOrShow(scope, removal) } catch is ExitCode {
                 hasRefusal = true
             } catch let error as ControlError
                 where [.refused, .invalidPolicy].contains(error.code)
@@ -118,9 +147,12 @@ struct TuneCommand: ParsableCommand {
         if hasRefusal { throw ExitCode(1) }
     }
 
-    private func changeOrShow(_ scope: PolicyScope) throws {
+    private func changeOrShow(_ scope: PolicyScope, _ removal: TuneRemoval?) throws {
         if let setting = try setting { return try tune(try setting.level ?? firstLevel(), setting.edit, for: scope) }
-        if let unset { return try tune(unset, nil, for: scope) }
+        if let removal {
+            for level in try removal.levels(for: scope) { try tune(level, nil, for: scope) }
+            return
+        }
         let node: NodeIdentity? = if case .node(let identity) = scope { identity } else { nil }
         try service.answer(.policies(of: node), defaultTimeout: Self.tuneTimeout) { (answer: PoliciesAnswer) in
             guard case .group(let name) = scope else { return Self.table(answer) }
@@ -138,7 +170,8 @@ struct TuneCommand: ParsableCommand {
     private func tune(_ level: String, _ edit: PolicyEdit?, for scope: PolicyScope) throws {
         let request = TuneRequest(level: level, edit: edit, scope: scope)
         try service.answer(.tune(request), defaultTimeout: Self.tuneTimeout) { (answer: TuneAnswer) in
-            [answer.sentence]
+            let isRemoval = edit == nil && Console.isTerminal
+            return (isRemoval ? ["Removed the setting for \(scope)."] : []) + [answer.sentence]
         }
     }
 
@@ -159,7 +192,7 @@ struct TuneCommand: ParsableCommand {
         let overrides = answer.overrides.filter { $0.node != nil || $0.group != nil }.map { override in
             row(
                 override.level, override.node ?? "group \(override.group ?? "-")", override.policy,
-                override.origin, override.allows?.description ?? "-")
+                override.origin, meaning(override.allows))
         }
         let head = row("LEVEL", "FOR", "POLICY", "SET BY", "TIMEOUT")
         // For a single node, the level rows already show its effective policies. Other overrides do not apply to it.
@@ -173,34 +206,21 @@ struct TuneCommand: ParsableCommand {
         return lines
     }
 
+    private static func meaning(_ range: TimeoutRange?) -> String {
+        guard let range else { return "-" }
+        return range.description + (range.thresholds.map { ", threshold φ = \($0)" } ?? "")
+    }
+
     private static func meaning(_ level: LevelPolicyStatus) -> String {
-        guard let threshold = level.thresholdSeconds else { return level.allows?.description ?? "-" }
+        timeout(of: level) + (level.effectivePhi.map { ", threshold φ = \($0.formattedToThreeDigits)" } ?? "")
+    }
+
+    private static func timeout(of level: LevelPolicyStatus) -> String {
+        guard let threshold = level.thresholdSeconds else { return meaning(level.allows) }
         let timeout = threshold.formattedDuration
         guard let left = level.secondsLeft else { return timeout }
         return left < 0
             ? "\(timeout), exceeded \((-left).formattedDuration) ago"
             : "\(timeout), reached in \(left.formattedDuration)"
-    }
-}
-
-/// A change of a policy as the user writes it, with an optional level: `after=7s` or `evict=mistakes=1/30d`.
-struct PolicySetting {
-    /// Nil for the first level.
-    let level: String?
-    let edit: PolicyEdit
-    /// Nil if only bounds change.
-    var whole: Policy? { if case .whole(let policy) = edit { policy } else { nil } }
-
-    init(_ text: String) throws {
-        var policy = text[...]
-        // Only a level puts a second '=' before the first comma.
-        let hasLevel = text.prefix { $0 != "," }.count { $0 == "=" } > 1
-        if hasLevel, let equals = text.firstIndex(of: "=") {
-            level = text[..<equals].trimmedSetting
-            policy = text[equals...].dropFirst()
-        } else {
-            level = nil
-        }
-        do { edit = try PolicyEdit(parsing: String(policy)) } catch { throw ValidationError(error.message) }
     }
 }

@@ -35,7 +35,8 @@ enum NodeName: Hashable, Sendable {
             if found.count == 1 { return found[0] }
             if found.isEmpty {
                 throw service.failure(
-                    "unknown node \(name): 'phi status' lists the watched nodes. If the detector no longer watches it, write GROUP/\(name)"
+                    service.advice(ifGroup: name)
+                        ?? "unknown node \(name): 'phi status --all' lists the watched nodes. If the detector no longer watches it, write GROUP/\(name)"
                 )
             }
             let listed = found.prefix(Self.maxListed).map(\.description).joined(separator: ", ")

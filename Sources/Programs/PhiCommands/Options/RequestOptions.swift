@@ -23,6 +23,15 @@ struct RequestOptions: ParsableArguments {
 
     private static let usualTimeout: Duration = .seconds(3)
 
+    /// No request takes longer, so a longer --timeout was meant as something else.
+    private static let longestRequest: Duration = .seconds(600)
+
+    /// - Parameter advice: What to write instead.
+    func warnOfLongTimeout(_ advice: String) {
+        guard let timeout, timeout > Self.longestRequest else { return }
+        Console.warn("--timeout only limits the wait for the detector's answer: \(advice)")
+    }
+
     /// An invitation to a cluster has several.
     var endpoints: [Endpoint] { get throws { try keys.endpoints(of: .control, given: control.map { [$0] } ?? []) } }
     var endpoint: Endpoint { get throws { try endpoints[0] } }

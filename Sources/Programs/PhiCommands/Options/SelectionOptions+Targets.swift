@@ -92,17 +92,42 @@ extension SelectionOptions {
 }
 
 extension NodeSelection {
-    var noMatch: String { "no node matches \(self): 'phi status --all' lists the watched nodes" }
+    var noMatch: String {
+        let advice = bareName.map { "; for a group, write --group \($0)" } ?? ""
+        return "no node matches \(self): 'phi status --all' lists the watched nodes\(advice)"
+    }
+
+    /// The only node's name if it has no group, and so might be the name of a group.
+    var bareName: String? {
+        guard groups.selectsAll, let name = names.onlyName, !name.contains("/") else { return nil }
+        return name
+    }
 }
 
 extension RequestOptions {
     /// False also if this key may only change nodes, and not list them.
-    fileprivate func watches(_ selection: NodeSelection) throws -> Bool {
+    func watches(_ selection: NodeSelection) throws -> Bool {
         do {
             return try !nodes(matching: selection, limit: 1).isEmpty
         } catch let error as ControlError where error.code == .forbidden {
             return false
         }
+    }
+
+    /// Nil unless the word names a group, and no node.
+    func advice(ifGroup word: String) -> String? {
+        let name = NameList.escaping(word)
+        guard (try? watches(NodeSelection(groups: [name], nodes: []))) == true else { return nil }
+        guard (try? watches(NodeSelection(groups: [], nodes: [name]))) == false else { return nil }
+        return "\(word) is a group, not a node: write --group \(word)"
+    }
+
+    func warnIfGroup(_ word: String) {
+        if let advice = advice(ifGroup: word) { Console.warn(advice) }
+    }
+
+    func warnIfNothingMatches(_ selection: NodeSelection) throws {
+        if try !selection.selectsAll && !watches(selection) { Console.warn(selection.noMatch) }
     }
 
     /// Sends one request for each target, and prints the answers. A target that matches no node does not keep the others from changing.

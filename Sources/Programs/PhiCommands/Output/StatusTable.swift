@@ -12,6 +12,8 @@ struct StatusTable {
     var listsAll = false
     /// Maximum number of nodes that are listed; nil for all.
     var limit: Int?
+    /// False for a pipe, whose columns programs may read.
+    var isForPeople = false
 
     func lines(_ nodes: [NodesAnswer.Node]) -> [String] {
         let listed = nodes.filter { listsAll || $0.urgency != .none }.map { (key: $0.sortKey, node: $0) }
@@ -19,7 +21,8 @@ struct StatusTable {
         let shown = listed.prefix(limit ?? .max)
         var lines: [String] = []
         if !shown.isEmpty {
-            let columns = levels.map { $0.uppercased().padded(to: 34) }.joined(separator: " ")
+            let titles = levels.map { ((isForPeople ? "LEVEL " : "") + $0.uppercased()).padded(to: 34) }
+            let columns = (phiColumns("φ", "THRESHOLD") + titles).joined(separator: " ")
             lines.append("\("NODE".padded(to: 24)) \(columns) SILENT     INTERVAL   MISSING")
             lines += shown.map(row)
         }
@@ -30,11 +33,26 @@ struct StatusTable {
 
     private func row(_ node: NodesAnswer.Node) -> String {
         let silence = node.silenceSeconds.map { (node.silenceIsMinimum == true ? "≥ " : "") + $0.formattedDuration }
+        let threshold = levels.first.flatMap { node.levels[$0]?.effectivePhi }
+        let start = [node.title.padded(to: 24)] + phiColumns(node.phi?.shortPhi, threshold?.shortPhi)
         return
-            ([node.title.padded(to: 24)] + levels.map { cell(node, node.levels[$0]) } + [
+            (start + levels.map { cell(node, node.levels[$0]) } + [
                 (silence ?? "-").padded(to: 10),
                 (node.expectedSeconds?.formattedDuration ?? "-").padded(to: 10), "\(node.missing)",
             ]).joined(separator: " ")
+    }
+
+    private func phiColumns(_ phi: String?, _ threshold: String?) -> [String] {
+        isForPeople ? [(phi ?? "-").padded(to: 4), (threshold ?? "-").padded(to: 10)] : []
+    }
+
+    /// A goodbye is no failure, so nothing else tells that a whole group is gone.
+    static func warningsOfLeftGroups(among nodes: [NodesAnswer.Node], except alerted: [String]) -> [String] {
+        let groups = Dictionary(grouping: nodes, by: \.group)
+        let left = groups.filter { $0.value.allSatisfy { $0.state == "left" && !$0.isAwaited } }
+        return left.keys.compactMap(\.self).filter { !alerted.contains($0) }.sorted().map { group in
+            "all nodes of group \(group) have left; that alerts only with 'groups.\(group).min_trusted: 1' in the configuration"
+        }
     }
 
     /// A state, and since when, or how long it lasts without a heartbeat.

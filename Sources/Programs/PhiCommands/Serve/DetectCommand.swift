@@ -15,6 +15,10 @@ struct DetectCommand: AsyncParsableCommand {
         commandName: "detect",
         abstract: "Run a detector: receive heartbeats, and publish which nodes are suspected.",
         discussion: """
+            Start with 'phi detect --state DIR', which keeps what it has learned across restarts. Its page is http://127.0.0.1:7780. \
+            For alerts, write a receiver into a file, such as 'notify: [{webhook: "http://localhost:9000/alerts"}]', and pass the file to --config. \
+            In place of webhook, you can write slack, pagerduty, or email. --test-notify sends a test message.
+
             By default, only programs on this machine can connect. With --listen, the machines that you invite can too ('phi invite'). With '*' as the port, the detector uses any free port, \
             and logs which one. SIGTERM and SIGINT stop the detector. SIGHUP makes it read the configuration file again: it \
             applies what it can, and logs which settings need a restart.
@@ -23,11 +27,13 @@ struct DetectCommand: AsyncParsableCommand {
             as PHI_RETENTION=24h. Options override variables, and both override the file. If the file or a variable \
             has an error, the command exits with status 2.
 
-            Example: phi detect --level suspect=mistakes=1/7d,within=5s
+            Examples:
+            phi detect --state state --config phi.yaml
+            phi detect --level suspect=threshold=4 --level evict=threshold=auto
             """)
 
-    @OptionGroup var invited: ListenOption
-    @OptionGroup var options: ServiceOptions
+    @OptionGroup(title: "Detector") var invited: ListenOption
+    @OptionGroup(title: "Detector") var options: ServiceOptions
     @OptionGroup(title: "Cluster") var cluster: ClusterOptions
     @OptionGroup(title: "Cluster") var member: MemberOptions
     @Flag(help: "Check the configuration, print each effective value with its origin, and exit.")
@@ -44,7 +50,20 @@ struct DetectCommand: AsyncParsableCommand {
                 adding: invited.settings + cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
         }
         let effective = try InvalidConfiguration.reported(read)
+        if try effective.configuration.cluster.name == nil && !(cluster.settings + member.settings).isEmpty {
+            Console.warn(
+                "the options of a cluster have no effect on a single detector: add --cluster NAME and --etcd URL")
+        }
+        let levels = effective.configuration.levels
+        // Programs read the log of a service, so only a terminal gets this warning.
+        if Console.showsProgress, options.level.count == 1, levels.count == 1, effective.configuration.model.isAdaptive
+        {
+            Console.warn(
+                "--level replaces both default levels, so \(levels[0].name) is the only one: to keep both, write, for example, --level suspect=threshold=4 --level evict=threshold=auto"
+            )
+        }
         if testNotify {
+            for warning in effective.warnings { Console.note("phi: \(warning)") }
             let configuration = effective.configuration
             let page = configuration.externalURL.resolved(servingAt: configuration.http?.description)
             return try configuration.notify.sendTests(scope: configuration.incidents.scope, page: page)

@@ -235,6 +235,10 @@ struct WatchCommand: AsyncParsableCommand {
         if notify.testNotify, let file = try InvalidConfiguration.reported(notify.read) {
             return try file.receivers.sendTests(scope: file.incidents.scope, page: file.page)
         }
+        if notify.file != nil, command == nil, try filter != EventFilter() {
+            Console.warn(
+                "the filters have no effect on the alerts of --notify: select nodes at the receiver in that file")
+        }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || notify.file != nil { Console.neverBlock() }
         var quorum = try detectors.detectors(with: etcd == nil ? keys : nil)

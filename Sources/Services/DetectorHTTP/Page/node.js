@@ -13,6 +13,7 @@ const STOPS = {
   mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
   phi: ['1', '2', '3', '5', '8', '10', '12', '16'],
   price: ['1', '10', '100', '1000', '15000', '100000', '1000000', '10000000'],
+  threshold: ['1', '2', '3', '3.5', '4', '4.5', '5', '6'],
   timeout: ['1.5x', '2x', '3x', '4x', '5x', '10x', '15x', '30x'],
 };
 // The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.
@@ -87,7 +88,9 @@ export function show(answer) {
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
     : answer.charts ? [] : ['No two heartbeats arrived in the last minutes, so there are no charts.'];
   update($('sentences'), ...[...answer.sentences, ...notes].map((sentence) => paragraph(sentence)));
-  update($('charts'), ...new DOMParser().parseFromString(markup?.createHTML(answer.charts) ?? answer.charts, 'text/html').body.children);
+  const figures = [...new DOMParser().parseFromString(markup?.createHTML(answer.charts) ?? answer.charts, 'text/html').body.children];
+  update($('lead-charts'), ...figures.splice(0, answer.curve ? 2 : 0));
+  update($('charts'), ...figures);
   update($('levels').tBodies[0], ...answer.levels.map(levelRow));
   updateList($('verdicts'), fold(answer.verdicts.reverse()), changeID, eventRow);
   const isSame = answer.levels.every((level, index) => level.policy === levels?.[index]?.policy);
@@ -124,8 +127,9 @@ let lastTrial = 0;
 /** The detector replays for one request at a time. Of those that wait, only the last one is sent. */
 function tryPolicy() {
   const number = ++lastTrial;
-  trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => answer.effect.estimate ? [answer.summary] : [
+  trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => answer.effect.estimate ? [answer.summary, answer.outlook] : [
     answer.summary,
+    answer.outlook,
     `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).${worst(answer.after, answer.nodes)}`,
     answer.job && `The node is a job, and follows its own rule at present: ${answer.job}.`,
     `At present, with ${answer.job ? 'that rule' : answer.before.policy}: ${outcome(answer.before)}.${worst(answer.before, answer.nodes)}`,
@@ -136,7 +140,9 @@ function tryPolicy() {
 const tune = (change) => may('tune')
   && (fields.scope.value === 'node' || confirm(`Change the policy for ${fields.scope.selectedOptions[0].text}?`))
   && report('outcome', 'tune', { ...scope(), ...change },
-  (answer) => [`The policy is now ${answer.policy} (${answer.origin}).`, answer.warning && `Warning: ${answer.warning}.`]);
+  (answer) => [`The policy is now ${answer.policy} (${answer.origin}).`,
+    answer.after_day && `The median timeout is ${duration(answer.allows.median_seconds)}, and will settle at about ${duration(answer.after_day.median_seconds)} within a day.`,
+    answer.warning && `Warning: ${answer.warning}.`]);
 
 fields.level.onchange = resetSlider;
 fields.slider.oninput = () => {

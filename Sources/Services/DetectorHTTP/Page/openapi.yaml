@@ -331,6 +331,9 @@ paths:
                   level: {type: string}
                   before: {$ref: "#/components/schemas/Outcome"}
                   after: {$ref: "#/components/schemas/Outcome"}
+                  allows: {$ref: "#/components/schemas/Timeouts"}
+                  after_day: {$ref: "#/components/schemas/Timeouts"}
+                  outlook: {type: string, description: The timeouts now and after a day in words}
                   closing_mistakes: {type: integer}
                   jobs: {type: integer, description: Number of selected jobs that follow their own rule}
                   job: {type: string, description: "That rule in words, if one job was selected"}
@@ -739,6 +742,7 @@ components:
               silence_seconds: {type: number}
               seconds_left: {type: number, description: Until the first level suspects it}
               expected_seconds: {type: number}
+              effective_phi: {type: number, description: The threshold of the first level}
               jitter_seconds: {type: number, description: Median deviation of the last gaps from the expected ones}
               loss: {type: number, minimum: 0, maximum: 1, description: Share of its heartbeats since it started}
               gaps_seconds: {type: array, maxItems: 16, items: {type: number}, description: "Approximate, the oldest first"}
@@ -819,6 +823,7 @@ components:
         levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
         sentences: {$ref: "#/components/schemas/Texts"}
         learned: {$ref: "#/components/schemas/Texts"}
+        curve: {type: array, items: {type: object, properties: {silence_seconds: {type: number}, phi: {type: number}}}}
         elsewhere: {type: boolean, description: The detector knows the node only from its cluster}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}

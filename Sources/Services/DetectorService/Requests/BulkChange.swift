@@ -27,6 +27,8 @@ struct BulkChange: Sendable {
     private var count = 0
     /// Number of forgotten nodes that the configuration expects.
     private var expected = 0
+    /// Number of forgotten nodes that were still sending heartbeats.
+    private var sending = 0
     /// When the first of the paused nodes is watched again.
     private var firstEnd: Instant?
     /// Whether it has changed the pause of the selection itself, which new nodes get.
@@ -85,7 +87,9 @@ struct BulkChange: Sendable {
         case .pause, .window, .follow: note(end: fleet.updatePause(of: node, at: now))
         case .resume: return fleet.resume(node, at: now)
         case .release(let shards) where shards.contains(key.firstByte): return false
-        case .forget: fleet.forget(key, at: now)
+        case .forget:
+            if fleet.detector.status(of: key, at: now)?.isSending == true { sending += 1 }
+            fleet.forget(key, at: now)
         case .release: fleet.release(key, at: now)
         }
         return true
@@ -124,6 +128,7 @@ struct BulkChange: Sendable {
         }
         var answer = SelectionAnswer(nodes: count)
         if case .pause(_, let until) = action { answer.until = fleet.civilTime(of: firstEnd ?? until) }
+        if sending > 0 { answer.sending = sending }
         if expected > 0 { answer.expected = expected }
         return answer
     }

@@ -130,6 +130,7 @@ struct OverviewSurvey: FleetSurvey {
                     let left = node.levels[feed.levels[0].name]?.secondsLeft
                     var row = OverviewAnswer.Row(
                         glance, phi: node.phi, left: left, reason: node.reason, since: node.since)
+                    row.threshold = node.levels[feed.levels[0].name]?.effectivePhi
                     row.failure = failure
                     if condition == .down { row.isDown = true }
                     overview.nodes.append(row)

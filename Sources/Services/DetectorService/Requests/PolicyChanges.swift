@@ -49,13 +49,13 @@ extension WatchedFleet {
         throws(ControlError) -> Policy
     {
         // A policy for a job or its group replaces the job's due time, which is far more than a change of a bound.
-        if case .bounds = edit, let job = firstJobWithOwnRule(in: scope, level: level, at: now) {
+        if edit.wholePolicy == nil, let job = firstJobWithOwnRule(in: scope, level: level, at: now) {
             throw ControlError(
                 .invalidPolicy,
                 "cannot set \(edit), because \(job) is a job, whose timeout comes from its due time: give the job a grace time instead"
             )
         }
-        return try edit.applied(to: detector.policies.effectivePolicy(within: scope, level: level).policy)
+        return try edit.applied(in: detector.policies, to: scope, level: level)
     }
 
     private func firstJobWithOwnRule(in scope: PolicyScope, level: Int, at now: Instant) -> NodeIdentity? {
@@ -129,13 +129,5 @@ extension PolicyTable {
         }
         return sentences
             + (hiding.count > sentences.count ? ["'phi tune' lists further policies that hide the change"] : [])
-    }
-
-    private var configured: PolicyTable {
-        var table = PolicyTable(levels: levels)
-        for entry in entries where entry.origin.source != .tune {
-            table.set(entry.policy, level: entry.level, from: entry.origin)
-        }
-        return table
     }
 }

@@ -25,6 +25,7 @@ struct PolicySurvey: Sendable {
     /// The slot of the next node.
     private var cursor = 0
     private var timeouts: [Place: TimeoutSummary] = [:]
+    private var afterDay = TimeoutSummary()
 
     init(_ subject: Subject, _ policies: PolicyTable, to sink: ReplySink, at now: Instant) {
         (self.subject, self.policies, sinks) = (subject, policies, [sink])
@@ -38,7 +39,7 @@ struct PolicySurvey: Sendable {
     /// Whether it waits until all nodes have new policies, which takes longer while the detector is overloaded.
     func isWaiting(at now: Instant) -> Bool { now - began < .seconds(30) }
 
-    /// Number of nodes that one step looks at: about a millisecond with two levels.
+    /// Number of nodes that one step looks at: a few milliseconds with two levels.
     private static var nodesPerStep: Int { 1000 }
 
     /// Adds another client that asks for the same. Returns false if it asks for something else, or if some nodes were looked at
@@ -63,6 +64,12 @@ struct PolicySurvey: Sendable {
                 timeouts[Place(level: level, origin: origin), default: .init()].add(timeout)
             }
             end = next
+        }
+        if case .tuned(let policy, let level) = subject {
+            let later = detector.inspector.timeoutsAfterDay(atLevel: level, from: cursor, limit: Self.nodesPerStep) {
+                $0 == policy.origin
+            }
+            for timeout in later { afterDay.add(timeout) }
         }
         risks?.examine(Self.nodesPerStep, in: detector)
         cursor = end ?? cursor
@@ -89,7 +96,8 @@ struct PolicySurvey: Sendable {
     private func tuneAnswer(_ policy: PolicyTable.EffectivePolicy, _ level: Int) -> TuneAnswer {
         let summary = timeouts[Place(level: level, origin: policy.origin)] ?? TimeoutSummary()
         var answer = TuneAnswer(
-            level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary, risks: risks?.warnings ?? []
+            level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary,
+            afterDay: afterDay.knownRange, risks: risks?.warnings ?? []
         )
         if policy.origin.scope == .everyone { answer.jobs = jobs(at: level)?.nodes }
         return answer

@@ -130,9 +130,12 @@ struct RequestHandler {
             let wasPaused = fleet.resume(identity, at: now)
             return .answer(ResumeAnswer(node: identity.description, wasPaused: wasPaused), to: sink)
         case .forget(.node(let identity)):
-            _ = try fleet.status(of: identity, at: now)
+            let isSending = try fleet.status(of: identity, at: now).isSending
             fleet.forget(NodeKey(of: identity), at: now)
-            return .answer(ForgetAnswer(node: identity.description, isExpected: fleet.isConfigured(identity)), to: sink)
+            return .answer(
+                ForgetAnswer(
+                    node: identity.description, isExpected: fleet.isConfigured(identity), isSending: isSending),
+                to: sink)
         case .whatIf(let request):
             let purpose = TuningSurvey.Purpose.whatIf(
                 request, level: try fleet.level(of: request, at: now), on: whatIfThread)

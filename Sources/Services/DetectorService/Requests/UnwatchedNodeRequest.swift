@@ -53,7 +53,7 @@ struct UnwatchedNodeRequest {
             if wasRefused { return .answer(ForgetAnswer(node: node.description), to: sink) }
             throw ControlError(
                 .unknownNode,
-                "unknown node \(node): 'phi status' lists the watched nodes. If a subscriber still has an alert for it, that ends now"
+                "unknown node \(node): 'phi status --all' lists the watched nodes. If a subscriber still has an alert for it, that ends now"
             )
         }
         switch action {

@@ -18,6 +18,7 @@ extension WatchedFleet {
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
+        answer.curve = curve(of: status)
         answer.failure = failure(of: status)
         answer.job = status.job.map(JobAnswer.init)
         if let group = status.identity?.group {
@@ -30,6 +31,16 @@ extension WatchedFleet {
             answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
         }
         return answer
+    }
+
+    private func curve(of status: NodeStatus) -> [ExplainAnswer.CurvePoint]? {
+        guard status.phi != nil, let timeout = status.levels[0].timeout, timeout > 0 else { return nil }
+        let stepsToTimeout = 40.0
+        return (0...55).compactMap { step in
+            let silence = Int64(saturating: Double(timeout) * Double(step) / stepsToTimeout)
+            let phi = detector.inspector.phi(of: status.key, after: silence)
+            return phi.map { ExplainAnswer.CurvePoint(silenceSeconds: silence.seconds, phi: $0) }
+        }
     }
 
     private func levelStatuses(_ status: NodeStatus, at now: Instant) -> [LevelPolicyStatus] {
@@ -71,7 +82,8 @@ extension WatchedFleet {
                         NodesAnswer.Node.AtLevel(
                             state: state.state.rawValue, verdict: state.verdict.rawValue,
                             since: state.since.map { civilTime(of: $0) }, secondsLeft: state.secondsLeft(at: now),
-                            thresholdSeconds: state.timeout?.seconds)
+                            thresholdSeconds: state.timeout?.seconds,
+                            effectivePhi: detector.inspector.thresholdPhi(of: status.key, level: index))
                     )
                 }))
         node.job = status.job?.rule
@@ -98,7 +110,7 @@ extension WatchedFleet {
 
 extension ControlError {
     init(unknown node: NodeIdentity) {
-        self.init(.unknownNode, "unknown node \(node): 'phi status' lists the watched nodes")
+        self.init(.unknownNode, "unknown node \(node): 'phi status --all' lists the watched nodes")
     }
 }
 

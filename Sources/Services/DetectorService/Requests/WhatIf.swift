@@ -33,8 +33,18 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
             risks = PolicyRisks(
                 of: proposed.effectivePolicy(within: shown, level: level).policy, atLevel: level, replacing: $0)
         }
+        var timeouts = TimeoutSummary()
+        var afterDay = TimeoutSummary()
         let after = evaluate(where: isChanged, under: proposed, longSilences: before.longSilences) {
             risks?.examine(in: $0)
+            for node in $0.inspector.timeouts(atLevel: level, from: 0, limit: .max).page
+            where origins.contains(node.origin) {
+                timeouts.add(node.timeout)
+            }
+            for timeout in $0.inspector.timeoutsAfterDay(atLevel: level, from: 0, limit: .max, where: origins.contains)
+            {
+                afterDay.add(timeout)
+            }
         }
         var answer = WhatIfAnswer(
             level: policies.levels[level].name,
@@ -42,6 +52,11 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
             after: after.outcome(of: proposed.effectivePolicy(within: shown, level: level).policy),
             closingMistakes: before.quality.closingMistakes,
             seconds: (now - (recent?.beginning.at ?? now)).nanoseconds.seconds, nodes: before.quality.nodes)
+        answer.allows = timeouts.knownRange
+        answer.afterDay = afterDay.knownRange
+        answer.outlook = answer.allows.map {
+            "With this setting, the timeout would now be \($0).\($0.outlook(afterDay: answer.afterDay))"
+        }
         if risks?.warnings.isEmpty == false { answer.warnings = risks?.warnings }
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
         if case .node = request.scope, let job = before.jobs.first {
@@ -59,7 +74,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
     private func policies(afterTuning scopes: [PolicyScope]) throws(ControlError) -> PolicyTable {
         var proposed = policies
         for scope in scopes {
-            let policy = try request.edit.applied(to: policies.effectivePolicy(within: scope, level: level).policy)
+            let policy = try request.edit.applied(in: policies, to: scope, level: level)
             if let reason = Model.refusal(of: policy) {
                 throw ControlError(.invalidPolicy, InvalidPolicy(policy, refusedBecause: reason).description)
             }

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 // Checks that need all sources.
 
@@ -71,8 +72,14 @@ extension ConfigurationBuilder {
                     "unknown level \"\(policySettings.level.escapingControls)\": \(suggestion)")
                 continue
             }
+            var policy = policySettings.policy
+            do {
+                policy =
+                    try policySettings.threshold?.applied(in: policies, to: policySettings.scope, level: level)
+                    ?? policy
+            } catch { report(policySettings.location, error.message) }
             policies.set(
-                policySettings.policy, level: level,
+                policy, level: level,
                 from: Origin(policySettings.location.source, for: policySettings.scope))
         }
         for policySettings in (levels ?? []) + overrides {

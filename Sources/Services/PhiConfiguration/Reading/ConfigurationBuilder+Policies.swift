@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiHeartbeatProtocol
 
 // Levels, and the settings of groups and single nodes.
 
@@ -106,9 +107,12 @@ extension ConfigurationBuilder {
         var known: Set<String> = []
         return writtenLevels(of: value, path).compactMap { name, text, location in
             do {
-                let level = try Level(name: name, policy: try Policy(parsing: text))
+                let threshold = text.trimmedSetting.hasPrefix("threshold") ? try PolicyEdit(parsing: text) : nil
+                let standard = (Level.standard.first { $0.name == name } ?? Level.standard[min(known.count, 1)]).policy
+                let level = try Level(name: name, policy: try threshold?.applied(to: standard) ?? Policy(parsing: text))
                 if known.insert(name).inserted {
-                    return PolicySetting(level: name, policy: level.policy, scope: scope, location: location)
+                    return PolicySetting(
+                        level: name, policy: level.policy, scope: scope, location: location, threshold: threshold)
                 }
                 report(location, "level \"\(name.escapingControls)\" is defined twice: keep one definition")
             } catch { report(location, "\(error)") }

@@ -10,6 +10,8 @@ struct ConfigurationBuilder {
         var policy: Policy
         var scope: PolicyScope
         var location: SourceLocation
+        /// A threshold for a group or a node keeps the bounds that they inherit, which are known only at the end.
+        var threshold: PolicyEdit?
     }
 
     var configuration = ServiceConfiguration()

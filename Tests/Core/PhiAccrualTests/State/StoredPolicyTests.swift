@@ -63,7 +63,7 @@ import Testing
     private static func canBeFollowed(_ policy: Policy) -> Bool {
         let isRuleValid =
             switch policy.rule {
-            case .phi(let phi): phi > 0 && phi <= Policy.maxPhi
+            case .phi(let phi), .threshold(let phi): phi > 0 && phi <= Policy.maxPhi
             case .price(let price, let initially):
                 price > 0 && price <= Policy.maxPrice && initially.map(isValid) ?? true
             case .timeout(let timeout): timeout != .never && isValid(timeout)

@@ -39,7 +39,7 @@ private let bound =
         let error = #expect(throws: InvalidPolicy.self) { try Policy(parsing: text) }
         #expect(
             error?.description
-                == "invalid policy \"\(text)\": phi must be a number from 0.000001 to 1000000; write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'"
+                == "invalid policy \"\(text)\": phi must be a number from 0.000001 to 1000000; write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'threshold=4'"
         )
     }
     @Test(arguments: [

@@ -71,7 +71,8 @@ def operator(run):
 
     press(page, "#search", text="edge")
     press(page, "#rows [data-key='edge/b'] a")
-    expect(page.locator("#charts svg")).to_have_count(5)
+    expect(page.locator("#charts svg")).to_have_count(4)
+    expect(page.locator("#lead-charts svg:visible")).to_have_count(2)
     expect(page.locator("#charts")).to_be_hidden()
     press(page, "#details summary")
     press(page, "[name=slider]", "ArrowRight")

@@ -148,7 +148,7 @@ extension SystemTests {
                         program.errors == [
                             #"phi.yaml:5: unknown key "levles": did you mean "levels"?"#,
                             #"phi.yaml:13: invalid policy "phi=twelve": phi must be a number from 0.000001 to "#
-                                + "1000000; write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'",
+                                + "1000000; write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'threshold=4'",
                             #"phi: --control: "nonsense" is not an endpoint: '://' is missing; write, for example, "#
                                 + "tcp://127.0.0.1:7710 or ipc:///run/phi.sock",
                         ])

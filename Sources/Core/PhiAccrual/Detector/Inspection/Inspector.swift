@@ -29,10 +29,29 @@ package struct Inspector<Model: ArrivalModel> {
                     timeout: timeout, interval: nodes.models[slot].expectedGap,
                     basis: nodes.models[slot].timeoutBasis(in: nodes[slot, level]),
                     isThatOfLevelBefore: level > 0 && timeout != nil && timeout == nodes.timeout(slot, level - 1),
-                    isProvisional: nodes.provisionalBudget(slot, level) != nil)
+                    isProvisional: nodes.provisionalBudget(slot, level) != nil,
+                    thresholdPhi: nodes.thresholdPhi(slot, level))
             )
         }
         return (page, next)
+    }
+
+    /// Where the timeouts of the same nodes will be after a further day, as far as their models can tell.
+    @specialized(where Model == AdaptiveModel)
+    package func timeoutsAfterDay(atLevel level: Int, from cursor: Int, limit: Int, where isWanted: (Origin) -> Bool)
+        -> [NodeTimeout]
+    {
+        nodes.page(from: cursor, limit: limit).slots.compactMap { slot in
+            guard isWanted(nodes.decisivePolicy(slot, level).origin) else { return nil }
+            let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
+            let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
+            return nodes.models[slot].timeoutAfterDay(atLevel: level, thresholds.span, levelStates)
+        }
+    }
+
+    /// The node's φ after a silence in nanoseconds.
+    package func phi(of key: NodeKey, after silence: Int64) -> Double? {
+        nodes.slot(of: key).flatMap { nodes.models[$0].phi(after: silence) }
     }
 
     /// The timeout of each node, in the order of their slots.

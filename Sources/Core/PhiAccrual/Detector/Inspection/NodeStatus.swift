@@ -91,11 +91,14 @@ package struct NodeTimeout: Hashable, Sendable {
     package var isThatOfLevelBefore: Bool
     /// Whether the budget of a young node is in force, and not the stated one.
     package var isProvisional: Bool
+    /// The φ that a silence reaches when the timeout expires.
+    package var thresholdPhi: Double?
 
     package init(
         timeout: Int64?, interval: Int64? = nil, basis: TimeoutBasis = .rule, isThatOfLevelBefore: Bool = false,
-        isProvisional: Bool = false
+        isProvisional: Bool = false, thresholdPhi: Double? = nil
     ) {
+        self.thresholdPhi = thresholdPhi
         (self.timeout, self.interval, self.basis) = (timeout, interval, basis)
         (self.isThatOfLevelBefore, self.isProvisional) = (isThatOfLevelBefore, isProvisional)
     }
@@ -104,6 +107,9 @@ package struct NodeTimeout: Hashable, Sendable {
 extension NodeStatus {
     /// The first level that suspects the node, or else the first one. Its state stands for the node's.
     package var mainLevel: Int { levels.firstIndex { $0.state == .suspected } ?? 0 }
+
+    /// Whether the node streams heartbeats, and none of them is missing at present.
+    package var isSending: Bool { job == nil && missing == 0 && disconnectedAt == nil && levels[0].verdict == .trusted }
 
     /// Whether the node is silent for longer than two intervals and than half of its timeout, without being suspected.
     package func isLate(at now: Instant) -> Bool {

@@ -19,7 +19,8 @@ struct TopScreen {
         Esc       back to the table             q      quit
 
         SHARE     how much of its timeout the node's silence has used up; over: all of it
-        SUSPECTED when the first level suspects the node, unless a heartbeat arrives;
+        φ         how suspicious the silence is; THRESH: the first level's threshold
+        TIMEOUT   when the first level suspects the node, unless a heartbeat arrives;
                   down: the last level suspects it; never: it has no timeout yet
         EVERY     the expected time between heartbeats
         JITTER    the median deviation from that, in the last 16 gaps
@@ -73,21 +74,23 @@ struct TopScreen {
         switch subject {
         case .filter: return "Filter (empty for all): \(typed)_"
         case .whatIf(let node):
-            return "Policy for \(text.name(node.description, within: 20)), such as mistakes=1/7d: \(typed)_"
+            return "Policy for \(text.name(node.description, within: 20)), such as threshold=4: \(typed)_"
         case .pause(let node): return "Pause \(text.name(node.description, within: 40)) for, such as 30m: \(typed)_"
         }
     }
 
     private func body(rows: Int) -> [String] {
         switch state.view {
-        case .help: return Self.help.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+        case .help:
+            return Self.help.split(separator: "\n", omittingEmptySubsequences: false).map { text.plain(String($0)) }
         case .events: return state.events.reversed().map(line)
         case .node(let node):
             guard let explanation = state.explanation else { return wrapped(["No explanation of \(node) yet."]) }
             return wrapped(explanation.sentences) + [""] + explanation.verdicts.reversed().map(line)
         case .table:
             let (table, selected) = (
-                TopTable(state.overview, width: width - 1, order: state.request.order, text: text), state.selectedRow
+                TopTable(state.overview, width: width - 1, order: state.request.order, isForPeople: true, text: text),
+                state.selectedRow
             )
             let count = rows - 1 - (rows > 12 ? rows / 4 + 1 : 0)
             let nodes = state.overview.nodes.enumerated().dropFirst((selected ?? 0) / count * count).prefix(count)
@@ -100,7 +103,7 @@ struct TopScreen {
         let words =
             switch event {
             case .transition(let change):
-                "\(change.group)/\(change.node) \(change.to.rawValue) (\(change.level)): \(change.explanation)"
+                "\(change.group)/\(change.node) \(change.to.rawValue) at level \(change.level): \(change.explanation)"
             case .notice(let notice): notice.explanation
             }
         return text.cut("\(times.format(event.place.at))  \(words)", to: width)

@@ -10,6 +10,7 @@ struct TopTable {
         var order: OverviewRequest.Order?
     }
     let text: TerminalText
+    private let isForPeople: Bool
     private let now: Timestamp
     private let nameWidth, reasonWidth: Int
     /// Indices of `columns`.
@@ -17,26 +18,37 @@ struct TopTable {
 
     private static let columns = [
         Column(title: "SHARE", width: 5, order: .share), Column(title: "φ", width: 4, order: .phi),
+        Column(title: "THRESH", width: 6),
         Column(title: "SILENCE", width: 7), Column(title: "SUSPECTED", width: 9), Column(title: "EVERY", width: 5),
         Column(title: "JITTER", width: 6, order: .jitter), Column(title: "LOSS", width: 4, order: .loss),
         Column(title: "GAPS", width: 8), Column(title: "SINCE", width: 5),
     ]
     /// The first one gives way first.
     private static let dispensable = ["JITTER", "LOSS", "GAPS", "SHARE"]
+    /// φ and its threshold take the room of these.
+    private static let dispensableForPeople = ["SINCE", "EVERY"]
     /// Columns give way until the reason has the wanted width, and then names until it has the minimum.
     private static let (wantedReason, minReason) = (39, 22)
 
     /// - Parameters:
     ///   - width: Nil to cut nothing.
     ///   - order: Its column stays.
-    init(_ overview: OverviewAnswer, width: Int?, order: OverviewRequest.Order = .worst, text: TerminalText) {
+    ///   - isForPeople: False for a pipe, whose columns programs may read.
+    init(
+        _ overview: OverviewAnswer, width: Int?, order: OverviewRequest.Order = .worst, isForPeople: Bool = false,
+        text: TerminalText
+    ) {
         (self.text, now) = (text, overview.at)
         let width = width ?? 10_000
         let longest = overview.nodes.map { text.name("\($0.group)/\($0.node)", within: width).columns }.max() ?? 0
-        // φ says little to most readers, so it appears only when the table is sorted by it.
-        var shown = Self.columns.indices.filter { Self.columns[$0].order != .phi || order == .phi }
+        self.isForPeople = isForPeople
+        var shown = Array(Self.columns.indices)
+        if !isForPeople {
+            shown.removeAll { Self.columns[$0].title == "THRESH" || Self.columns[$0].order == .phi && order != .phi }
+        }
+        let dispensable = Self.dispensable + (isForPeople ? Self.dispensableForPeople : [])
         func rest() -> Int { shown.reduce(width - 2) { $0 - Self.columns[$1].width - 1 } }
-        for title in Self.dispensable where rest() - longest < Self.wantedReason {
+        for title in dispensable where rest() - longest < Self.wantedReason {
             shown.removeAll { Self.columns[$0].title == title && Self.columns[$0].order != order }
         }
         nameWidth = max(4, min(longest, rest() - Self.minReason))
@@ -44,7 +56,11 @@ struct TopTable {
         self.shown = shown
     }
 
-    var heading: String { line(name: "NODE", Self.columns.map(\.title), reason: "REASON") }
+    var heading: String {
+        // Above a healthy node, SUSPECTED would read like its verdict.
+        let titles = Self.columns.map { isForPeople && $0.title == "SUSPECTED" ? "TIMEOUT" : $0.title }
+        return line(name: "NODE", titles, reason: "REASON")
+    }
 
     func line(_ row: OverviewAnswer.Row) -> String {
         let state = NodeStatus.State(rawValue: row.state)
@@ -52,7 +68,7 @@ struct TopTable {
         let verdict = row.isDown == true ? "down" : lacksTimeout ? "never" : row.state
         let cells = [
             row.share.map { $0 > 1 ? "over" : "\(($0 * 100).decimals(0))%" },
-            row.phi.map { $0 > 999 ? ">999" : $0.decimals($0 < 99 ? 1 : 0) },
+            row.phi?.shortPhi, row.threshold?.shortPhi,
             row.silence.map(Self.short), row.left.map { "in \(Self.short($0))" } ?? verdict,
             row.expected.map(Self.short),
             row.jitter.map(Self.short), "\((row.loss * 100).decimals(row.loss < 0.099 ? 1 : 0))%", sparkline(row),
@@ -92,6 +108,11 @@ struct TopTable {
         let dots = stride(from: 0, to: even.count, by: 2).map { left[even[$0]] | right[even[$0 + 1]] }
         return String(dots.compactMap { Unicode.Scalar(0x2800 + $0).map(Character.init) })
     }
+}
+
+extension Double {
+    /// A value of φ in at most four characters.
+    var shortPhi: String { self > 999 ? ">999" : decimals(self < 99 ? 1 : 0) }
 }
 
 /// Makes text from peers safe for a terminal, and fits it into columns.
