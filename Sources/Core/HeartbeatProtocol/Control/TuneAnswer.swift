@@ -247,16 +247,24 @@ extension TimeoutRange: CustomStringConvertible {
     }
 
     /// Says which bounds decide, and where these timeouts will settle. Each sentence begins with a space.
-    package func outlook(afterDay: TimeoutRange?) -> String {
-        var text = decidingBounds.map { " At present, \($0) instead of the threshold." } ?? ""
+    /// - Parameter policy: The notation of the policy that gives them.
+    package func outlook(afterDay: TimeoutRange?, under policy: String) -> String {
+        let minimum = (try? Policy(parsing: policy))?.after
+        var text = decidingBounds(minimum: minimum).map { " At present, \($0) instead of the threshold." } ?? ""
         guard let afterDay, let times = afterDay.times else { return text }
         let subject = nodes == 1 ? "the node stays as it is" : "the nodes stay as they are"
         text += " If \(subject), the timeout will settle at about \(times) within a day."
-        if let bounds = afterDay.decidingBounds { text += " Then \(bounds) instead of the threshold." }
+        if let bounds = afterDay.decidingBounds(minimum: minimum) {
+            text += " Then \(bounds) instead of the threshold."
+        }
         return text
     }
 
-    private var decidingBounds: String? {
+    private func decidingBounds(minimum: TimeoutBound?) -> String? {
+        // A long minimum lifts the default maximum with it, so such nodes count as being at their maximum.
+        if case .time(let time)? = minimum, minSeconds == time.seconds, maxSeconds == time.seconds {
+            return "the minimum decides"
+        }
         func clause(_ bound: String, _ count: Int?) -> String? {
             guard let count, count > 0 else { return nil }
             return "the \(bound) decides" + (count == nodes ? "" : " for \(counted(count, "node"))")
@@ -269,7 +277,7 @@ extension TimeoutRange: CustomStringConvertible {
 extension TuneAnswer {
     /// The policy, the timeouts, and the warning in one sentence each, for people.
     public var sentence: String {
-        "Level \(level): the effective policy is now \(PolicyName.of(policy)) (\(origin)). Timeout: \(allows).\(allows.outlook(afterDay: afterDay))"
+        "Level \(level): the effective policy is now \(PolicyName.of(policy)) (\(origin)). Timeout: \(allows).\(allows.outlook(afterDay: afterDay, under: policy))"
             + (jobs.map { " " + Explanation.ownRule(ofJobs: $0) } ?? "")
             + (warning.map { " Warning: \($0)." } ?? "")
     }

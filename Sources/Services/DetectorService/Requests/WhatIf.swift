@@ -55,7 +55,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         answer.allows = timeouts.knownRange
         answer.afterDay = afterDay.knownRange
         answer.outlook = answer.allows.map {
-            "With this setting, the timeout would now be \($0).\($0.outlook(afterDay: answer.afterDay))"
+            "With this setting, the timeout would now be \($0).\($0.outlook(afterDay: answer.afterDay, under: answer.after.policy))"
         }
         if risks?.warnings.isEmpty == false { answer.warnings = risks?.warnings }
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
