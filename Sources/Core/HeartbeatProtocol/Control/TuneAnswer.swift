@@ -89,8 +89,9 @@ package struct TimeoutSummary: Sendable {
                     + "to keep them apart, give \(next.name) a longer timeout too")
         }
         let staysAtMaximum = afterDay?.atMaximum == afterDay?.nodes
-        if settled.all > 0, settled.atMaximum == settled.all, staysAtMaximum {
-            warnings.append("all nodes have the longest timeout that the policy allows, so their timeouts do not adapt")
+        if settled.all > 0, settled.atMaximum == settled.all {
+            let consequence = staysAtMaximum ? "so their timeouts do not adapt" : "but some will get a shorter one"
+            warnings.append("all nodes have the longest timeout that the policy allows, \(consequence)")
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
                 "the level before it has the same timeout for all nodes, and this level may not suspect a node earlier")
