@@ -55,7 +55,7 @@ def keys(run):
     detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s", PHI_INCIDENTS="{after: 1s}")
     nodes, terminal = [detector.beat(f"edge/{name}") for name in "xyz"], Terminal(run, detector)
     terminal.start()
-    terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*SINCE  REASON[\s\S]*edge/x .* in ")
+    terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*φ THRESH SILENCE +TIMEOUT  REASON[\s\S]*edge/x .* in ")
     nodes[2].kill()
     terminal.type(sees=r"^>edge/z .* (suspected|down) .*  timeout exceeded, \d+ heartbeats missing")
     terminal.type(sees=r"^✕ . of 3 nodes .* down[\s\S]*^  for \d.*: edge/z is down")
