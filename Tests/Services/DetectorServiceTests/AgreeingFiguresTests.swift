@@ -161,8 +161,8 @@ import Testing
         #expect(
             answer.before.mostMistakes == [.init(node: "lab/twice", mistakes: 2), .init(node: "lab/once", mistakes: 1)])
         #expect(answer.after.mostMistakes == [])
-        #expect(answer.sentences[2].contains(": 3 false suspicions and 5 outages in "))
-        #expect(answer.sentences[4] == "Most false suspicions under the current policy: lab/twice (2), lab/once (1).")
+        #expect(answer.sentences[3].contains(": 3 false suspicions and 5 outages in "))
+        #expect(answer.sentences[5] == "Most false suspicions under the current policy: lab/twice (2), lab/once (1).")
     }
 
     @Test func `judge a new policy of the last level by the present one`() throws {

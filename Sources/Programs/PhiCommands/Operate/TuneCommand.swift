@@ -105,13 +105,6 @@ struct TuneCommand: ParsableCommand {
         let removal = try unset.map { try TuneRemoval($0, of: self.nodes, at: service) }
         let nodes = removal?.nodes ?? nodes
         let scope = try nodes.onlyScope(at: service)
-        if try setting == nil, unset == nil, !suggest, !service.json, let timeout = service.timeout {
-            let meant = "timeout=\(TimeoutBound.time(timeout.nanoseconds))"
-            let advice = scope.map { "run: phi tune \(meant)\($0.options)" } ?? "write \(meant) in its place"
-            Console.warn(
-                "nothing is set, because --timeout only limits the wait for the detector's answer. To set a timeout, \(advice)"
-            )
-        }
         if suggest {
             let selection = try scope.map(NodeSelection.init) ?? nodes.selection
             try service.answer(.suggest(selection), defaultTimeout: Self.tuneTimeout) { (answer: SuggestAnswer) in
@@ -128,6 +121,13 @@ struct TuneCommand: ParsableCommand {
             try changeOrShow(scope, removal)
         } else {
             try changeOrShow(each: nodes.scopes(at: service), removal)
+        }
+        if try setting == nil, unset == nil, !suggest, !service.json, let timeout = service.timeout {
+            let meant = "timeout=\(TimeoutBound.time(timeout.nanoseconds))"
+            let advice = scope.map { "run: phi tune \(meant)\($0.options)" } ?? "write \(meant) in its place"
+            Console.warn(
+                "nothing is set, because --timeout only limits the wait for the detector's answer. To set a timeout, \(advice)"
+            )
         }
     }
 

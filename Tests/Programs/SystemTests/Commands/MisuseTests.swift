@@ -10,7 +10,7 @@ extension SystemTests {
                     Misuse("explode", says: "explode"),
                     Misuse("detect --detector casandra", says: "casandra", "expected", "normal"),
                     Misuse("detect --detector normal,window=x", says: "window", "2 to 100000"),
-                    Misuse("detect --level suspect=certainty=9", says: "certainty", "phi=3"),
+                    Misuse("detect --level suspect=certainty=9", says: "certainty", "threshold=4"),
                     Misuse("detect --level suspect=phi=-1", says: "phi=-1", "from 0.000001"),
                     Misuse("detect --level suspect", says: "suspect=mistakes=1/1d"),
                     Misuse("detect --level a=phi=1 --level a=phi=2", says: "\"a\"", "twice"),
@@ -60,7 +60,7 @@ extension SystemTests {
                     Misuse("tune --what-if evict=phi=x", says: "phi=x", "from 0.000001"),
                     Misuse("replay", says: "<trace>"),
                     Misuse("replay good.csv --detector casandra", says: "casandra", "expected", "normal"),
-                    Misuse("replay good.csv --policy certainty=9", says: "certainty", "phi=3"),
+                    Misuse("replay good.csv --policy certainty=9", says: "certainty", "threshold=4"),
                     Misuse(
                         "replay good.csv --detector adaptive --profile wired", says: "wired", "expected", "cellular",
                         "wifi"),

@@ -57,7 +57,7 @@ def keys(run):
     terminal.start()
     terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*φ THRESH SILENCE +TIMEOUT  REASON[\s\S]*edge/x .* in ")
     nodes[2].kill()
-    terminal.type(sees=r"^>edge/z .* (suspected|down) .*  timeout exceeded, \d+ heartbeats missing")
+    terminal.type(sees=r"^>edge/z .* (suspected|down)  timeout exceeded, \d+ heartbeats missing")
     terminal.type(sees=r"^✕ . of 3 nodes .* down[\s\S]*^  for \d.*: edge/z is down")
     assert "\x1b[31m" in terminal.screen("-e")
     terminal.type("Enter", sees="edge/z was last heard")
