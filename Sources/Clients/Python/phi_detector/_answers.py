@@ -105,6 +105,7 @@ class Explanation(TypedDict, total=False):
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]
+    curve: list[dict[str, float]]
 
 
 class Incidents(TypedDict, total=False):
@@ -126,6 +127,7 @@ class Policies(TypedDict, total=False):
     warning: str
     job: str
     jobs: Any
+    after_day: dict[str, Any]
 
 
 class Change(TypedDict, total=False):
@@ -135,3 +137,4 @@ class Change(TypedDict, total=False):
     nodes: int
     until: str
     was_paused: bool
+    sending: bool | int
