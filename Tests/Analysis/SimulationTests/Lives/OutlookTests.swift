@@ -27,7 +27,7 @@ import Testing
             if abs(ratio - 1) > 0.25 { misses.append("seed \(seed), \(policy), \(spread), age \(age): \(ratio)") }
         }
         print("\(misses.count) of \(seeds.count) forecasts miss", misses)
-        #expect(misses.count <= seeds.count / 5)
+        #expect(misses.count <= seeds.count / 10)
     }
 
     @Test(arguments: ["0.5", "4", "12"]) func `keeps the minimum, the maximum, and the contract`(phi: String) throws {
