@@ -317,7 +317,7 @@ let tests: [Target] = [
         .analysis, "SimulationTests",
         ["PhiAccrual", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"],
         exclude: ["Scenarios"]),
-    .tests(.analysis, "TracesTests", ["PhiCZlib", "PhiTestSupport", "PhiTraces"], exclude: ["Fixtures"]),
+    .tests(.analysis, "TracesTests", ["PhiAccrual", "PhiCZlib", "PhiTestSupport", "PhiTraces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
         [

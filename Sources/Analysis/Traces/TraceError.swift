@@ -5,6 +5,8 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     package var reason: String  // the valid form, and what was found
     /// Whether a trace that was presumed to be in order is not. It can be read without that presumption.
     package var needsSorting = false
+    /// Whether it concerns only its line, so that the following lines can be read.
+    var isOfOneLine = false
 
     package init(file: String, line: Int? = nil, reason: String) {
         (self.file, self.line, self.reason) = (file, line, reason)
@@ -16,11 +18,13 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// File contents, made safe for an error message: quoted, at most 60 characters, with control characters escaped.
-func quoted(_ found: UnsafeRawBufferPointer) -> String {
-    let text = String(decoding: found.prefix(240), as: UTF8.self).unicodeScalars
-    let shown = text.prefix(60).map { $0.escaped(asASCII: $0.properties.generalCategory == .control) }.joined()
-    return "\"" + shown + (text.count > 60 || found.count > 240 ? "…\"" : "\"")
+/// File contents, made safe for an error message: quoted, shortened, with control characters escaped.
+func quoted(_ found: UnsafeRawBufferPointer, limit: Int = 60) -> String {
+    let text = String(decoding: found.prefix(4 * limit), as: UTF8.self).unicodeScalars
+    let shown = text.prefix(limit).map { $0.escaped(asASCII: $0.properties.generalCategory == .control) }.joined()
+    return "\"" + shown + (text.count > limit || found.count > 4 * limit ? "…\"" : "\"")
 }
 
-func quoted(_ found: String) -> String { Array(found.utf8).withUnsafeBytes { quoted($0) } }
+func quoted(_ found: String, limit: Int = 60) -> String {
+    Array(found.utf8).withUnsafeBytes { quoted($0, limit: limit) }
+}

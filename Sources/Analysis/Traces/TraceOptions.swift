@@ -18,13 +18,19 @@ package struct TraceOptions: Sendable {
     package var timeFormat: TimeFormat?
     /// That of times without an offset; nil: UTC.
     package var zone: CivilZone?
+    /// The text of a `TracePattern`.
+    package var pattern: String?
+    /// What the user has typed. A message adds options to it.
+    package var command = "phi replay FILE"
     /// When the file was last changed, in Unix seconds. It gives a year to times without one.
     var modified: Int64 = 0
 
     package init(
         unit: TimeUnit? = nil, timeColumn: String? = nil, nodeColumn: String? = nil, sequenceColumn: String? = nil,
-        statusColumn: String? = nil, successValues: [String] = [], timeFormat: TimeFormat? = nil, zone: CivilZone? = nil
+        statusColumn: String? = nil, successValues: [String] = [], timeFormat: TimeFormat? = nil,
+        zone: CivilZone? = nil, pattern: String? = nil
     ) {
+        self.pattern = pattern
         (self.unit, self.timeFormat, self.zone) = (unit, timeFormat, zone)
         (self.timeColumn, self.nodeColumn) = (timeColumn, nodeColumn)
         (self.sequenceColumn, self.statusColumn) = (sequenceColumn, statusColumn)
@@ -36,7 +42,12 @@ package struct TraceOptions: Sendable {
     /// The first option that is set, as it is typed.
     package var firstOption: String? {
         columnOption ?? unit.map { _ in "--unit" } ?? timeFormat.map { _ in "--time-format" }
-            ?? zone.map { _ in "--timezone" }
+            ?? zone.map { _ in "--timezone" } ?? pattern.map { _ in "--pattern" }
+    }
+
+    /// The first column that an option names.
+    var namedColumn: String? {
+        [timeColumn, nodeColumn, sequenceColumn, statusColumn].compactMap(\.self).first { $0 != "none" }
     }
 
     /// The first option that needs columns, as it is typed.

@@ -1,7 +1,7 @@
 /// Reads the recorded arrivals of one file, in order of arrival.
 ///
-/// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), columns
-/// (`TableColumns`), and arrivals (`OrderedRows`, `NodeCounter`). Lost heartbeats are absent. Duplicate and out-of-order ones
+/// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), kinds of message
+/// (`HeartbeatChoice`), columns (`TableColumns`), and arrivals (`OrderedRows`, `NodeCounter`). Lost heartbeats are absent. Duplicate and out-of-order ones
 /// are returned with their numbers.
 package struct TraceReader: ~Copyable {
     private var rows: OrderedRows
@@ -41,23 +41,23 @@ package struct TraceReader: ~Copyable {
         var summary = rows.summary
         (summary.repeated, summary.restarts) = (repeated, restarts)
         if repeated >= 10, repeated * 2 > summary.rows, summary.columns?.sequence != nil {
-            summary.warnings.append(
+            summary.doubts.append(
                 "\(repeated) of \(summary.rows) heartbeats are duplicates or out of order by their sequence numbers: "
                     + "check --sequence-column and --node-column")
         } else if repeated > 0, let column = summary.guessedSequence {
-            summary.warnings.append(
+            summary.remarks.append(
                 "the column \(quoted(column)) was taken for sequence numbers, which dropped \(repeated) of \(summary.rows) rows "
                     + "as duplicate or out of order: --sequence-column none keeps them")
         }
         if let (one, other) = NodeNames.lookalikes(among: nodes) {
-            summary.warnings.append(
+            summary.remarks.append(
                 "\(quoted(one)) and \(quoted(other)) were read as two nodes: if they are one, write its name in one way"
             )
         }
         return summary
     }
 
-    var lastFailedCheck: Int64? { rows.lastFailedCheck }
+    var end: Int64? { rows.end }
 
     /// Reads the next arrival.
     ///

@@ -14,6 +14,22 @@ package struct TraceSummary: Hashable, Sendable {
         package var ignored: [String]
     }
 
+    /// The kinds of message in a log, by their fixed words.
+    package struct Messages: Hashable, Sendable, Encodable {
+        package struct Kind: Hashable, Sendable, Encodable {
+            package var message: String
+            package var lines: Int
+        }
+        package var heartbeat: String
+        /// The most notable ones.
+        package var leftOut: [Kind] = []
+
+        private enum CodingKeys: String, CodingKey {
+            case heartbeat
+            case leftOut = "left_out"
+        }
+    }
+
     package var file: String  // the given path, or “standard input”
     /// For programs, such as `table`.
     package var format: String
@@ -35,11 +51,25 @@ package struct TraceSummary: Hashable, Sendable {
     /// How often a counter started again, other than by turning over.
     package var restarts = 0
     package var wasSorted = false
-    /// Each is one sentence.
-    package var warnings: [String]
+    /// Nil unless Phi chose among the kinds of message in a log.
+    package var messages: Messages?
+    /// Signs that the file was misread, so that no result can be trusted. Each is one sentence.
+    package var doubts: [String] = []
+    /// Lesser doubts.
+    var remarks: [String]
+    package var warnings: [String] { doubts + remarks }
 
     init(file: String, _ description: FormatDescription) {
-        (self.file, format, title, warnings) = (file, description.key, description.title, description.warnings)
+        (self.file, format, title, remarks) = (file, description.key, description.title, description.warnings)
+    }
+
+    /// Says which lines of a log were taken for heartbeats; nil if there was no choice.
+    package var choice: String? {
+        guard let messages else { return nil }
+        let others = messages.leftOut.map { "\(quoted($0.message)) (\($0.lines))" }.joined(separator: ", ")
+        return "Phi took the lines like \(quoted(messages.heartbeat, limit: 120)) for heartbeats, and left out "
+            + counted(dropped[.otherKind] ?? 0, "other line") + (others.isEmpty ? "" : ", such as \(others)")
+            + ". To select other lines, use --pattern."
     }
 
     /// The lines of a report.
@@ -89,7 +119,8 @@ extension DropReason {
 // Every key is always present.
 extension TraceSummary: Encodable {
     private enum Keys: String, CodingKey {
-        case file, format, encoding, columns, unit, warnings
+        case file, format, encoding, columns, unit, warnings, messages
+        case isDoubtful = "doubtful"
         case used = "rows_used"
         case dropped = "rows_dropped"
         case restarts = "counter_restarts"
@@ -110,6 +141,8 @@ extension TraceSummary: Encodable {
         try object.encode(restarts, forKey: .restarts)
         try object.encode(wasSorted, forKey: .wasSorted)
         try object.encode(warnings, forKey: .warnings)
+        try object.encode(messages, forKey: .messages)
+        try object.encode(!doubts.isEmpty, forKey: .isDoubtful)
     }
 }
 

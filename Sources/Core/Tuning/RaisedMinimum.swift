@@ -56,14 +56,3 @@ extension PolicyScope {
         }
     }
 }
-
-extension String {
-    /// Names come from the network, and the user pastes them into a shell.
-    fileprivate var quotedForShell: String {
-        guard !allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_./=,:@".contains($0)) }) else {
-            return self
-        }
-        // Within quotes, the shell fish treats a backslash as an escape.
-        return "'" + unicodeScalars.map { $0 == "'" || $0 == "\\" ? "'\\\($0)'" : String($0) }.joined() + "'"
-    }
-}

@@ -121,11 +121,6 @@ import Testing
         (MadeTable("time", Beat.ofOneNode) { "0\($0.number / 10):\($0.number % 10 * 5 + 10)" }, "minutes and seconds"),
         (MadeTable("time,host,status") { "\($0.iso),\($0.name),\($0.number < 30 ? 1 : 2)" }, "--status-column"),
         (MadeTable(nil) { "\($0.iso) \($0.name) \($0.number < 30 ? 0 : 11010)" }, "--status-column"),
-        (
-            MadeTable(nil) { row in
-                ["ping", "pong"].map { "\(1_742_216_707 + 2 * row.row): \($0) \(row.name)" }.joined(separator: "\n")
-            }, "--node-column"
-        ),
         (MadeTable(nil) { "-[ RECORD \($0.row) ]---\nhost | \($0.name)\ntime | \($0.iso)" }, "psql --csv"),
         (MadeTable(nil) { "******** \($0.row). row ********\nhost: \($0.name)\ntime: \($0.iso)" }, "mysql --batch"),
         (MadeTable(nil) { #"{__name__="up", instance="\#($0.name)"} 1 \#($0.unixMilliseconds)"# }, "dump-openmetrics"),

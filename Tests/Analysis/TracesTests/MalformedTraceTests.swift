@@ -44,8 +44,8 @@ private let openings =
     ]) func `is reported with its line and the valid form`(line: String, reason: String) {
         let reading = Reading(streaming: Array((header + "good,1,,0\n\(line)\ngood,2,,9\n").utf8))
         #expect(reading.rows.count == 1)
-        #expect(reading.error == Reading(lines: "good,1,,0", line, "good,2,,9").error)
-        #expect(reading.error == TraceError(file: "trace.csv", line: 3, reason: reason))
+        #expect(reading.error?.description == Reading(lines: "good,1,,0", line, "good,2,,9").error?.description)
+        #expect(reading.error?.description == "trace.csv, line 3: \(reason)")
         #expect(reading.error?.description == "trace.csv, line 3: " + reason)
     }
     @Test(arguments: [

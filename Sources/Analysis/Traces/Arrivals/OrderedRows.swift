@@ -6,7 +6,9 @@ struct OrderedRows {
     /// Complete after the last row.
     private(set) var summary: TraceSummary
     private let bytes: ByteReader
+    private var plan: ReadingPlan
     private var intake: RowIntake
+    private var suspectLines = 0
     private var stream: LineRecords<OwnFormat>
     private var isStreamed = false
     private var lastArrival = Int64.min  // ns
@@ -21,33 +23,33 @@ struct OrderedRows {
         summary = TraceSummary(file: bytes.file, format.description)
         intake = RowIntake(capacity: capacity)
         stream = LineRecords(format: OwnFormat(), bytes: bytes)
-        let hasFields = format.description.hasFields
-        if let option = options.columnOption, !hasFields {
-            throw TraceError(file: bytes.file, reason: "\(summary.title) has no columns to choose: leave out \(option)")
-        }
-        var columns = hasFields ? try chooseColumns(format, options) : nil
+        plan = try ReadingPlan(format, of: bytes, options: options)
         try bytes.rewind(isLast: true)
         if case .own = format {
             // What comes from a pipe or from standard input cannot be read again.
             isStreamed = presumesOrder && bytes.share != nil && path != "-"
             guard !isStreamed else { return }
             var records = stream
-            try store(&records, &columns)
+            try store(&records)
         } else {
-            var records = format.records(of: bytes)
-            try store(&records, &columns)
+            var records = plan.records(of: bytes)
+            try store(&records)
         }
     }
 
     var nodes: [String] { isStreamed ? intake.names.names : sortedNames }
     var share: Double? { isStreamed ? bytes.share : intake.sorter.share }
-    var lastFailedCheck: Int64? { intake.lastFailedCheck }
+    var end: Int64? { intake.end }
 
     /// - Returns: Nil at the end. Do not call it after that.
     @inline(__always) mutating func next() throws(TraceError) -> RawRow? {
         guard isStreamed else { return try nextSorted() }
+        do { return try nextStreamed() } catch { throw error.isOfOneLine ? secondReading(error.reason) : error }
+    }
+
+    @inline(__always) private mutating func nextStreamed() throws(TraceError) -> RawRow? {
         guard let record = try stream.next() else {
-            try conclude(stream, nil)
+            try conclude(stream)
             return nil
         }
         guard case .arrival(let found) = record else { throw secondReading("the row has totals") }
@@ -78,44 +80,48 @@ struct OrderedRows {
         return row
     }
 
-    /// - Returns: Nil if the file has no rows.
-    private func chooseColumns(_ format: RecognizedFormat, _ options: TraceOptions) throws(TraceError) -> TableColumns?
-    {
-        try bytes.rewind()
-        var records = format.records(of: bytes)
-        let sample = try TableSample(&records)
-        guard sample.count > 0 else { return nil }
-        do { return try TableColumns(sample, options: options) } catch {
-            throw TraceError(file: bytes.file, reason: error.reason)
-        }
-    }
-
     @specialized(where Records == LineRecords<TableFormat>)
-    private mutating func store<Records: RecordSource>(_ records: inout Records, _ columns: inout TableColumns?)
+    private mutating func store<Records: RecordSource>(_ records: inout Records)
         throws(TraceError)
     {
-        while let record = try records.next() {
-            switch record {
-            case .nothing: break
-            case .fields: try columns?.read(records, into: &intake)
-            case .arrival(let found): try intake.add(found, of: records)
-            case .dropped(let reason): intake.drop(reason)
+        var followsRow = false
+        while true {
+            do throws(TraceError) {
+                guard let record = try records.next() else { break }
+                switch record {
+                case .nothing: break
+                case .fields: try plan.columns?.read(records, into: &intake)
+                case .unselected: plan.columns?.skip(records.fields, into: &intake)
+                case .arrival(let found):
+                    try intake.add(found, of: records)
+                    intake.odd.noteReadable()
+                case .dropped(let reason):
+                    intake.drop(reason)
+                    if reason == .noTime, followsRow || records.fields.line.showsClock { suspectLines += 1 }
+                }
+                followsRow = if case .fields = record { true } else { false }
+            } catch {
+                guard error.isOfOneLine else { throw error }
+                try intake.dropOddLine(error, mayBeTorn: records.mayBeTorn)
             }
         }
-        try conclude(records, columns)
+        try conclude(records)
         do { try intake.sorter.finish() } catch { throw TraceError(file: bytes.file, reason: error.reason) }
         renumbered = Array(repeating: -1, count: intake.names.names.count)
     }
 
-    private mutating func conclude(_ records: some RecordSource, _ columns: TableColumns?) throws(TraceError) {
+    private mutating func conclude(_ records: some RecordSource) throws(TraceError) {
         summary = TraceSummary(file: bytes.file, records.description)
-        if let warning = intake.dropTotals() { summary.warnings.append(warning) }
+        if let warning = intake.dropTotals() { summary.remarks.append(warning) }
         (summary.encoding, summary.dropped) = (records.encoding, intake.dropped)
         (summary.rows, summary.wasSorted) = (intake.plausibility.rows, intake.sorter.falls > 0)
-        try columns?.finish(&summary)
+        if let warning = try intake.odd.warning() { summary.remarks.append(warning) }
+        plan.finish(&summary)
+        var guesses = plan.columns?.guesses ?? .init()
+        guesses.suspectLines = suspectLines
         do {
             try intake.plausibility.check(
-                &summary, guesses: columns?.guesses ?? .init(), isOwnFormat: records is LineRecords<OwnFormat>)
+                &summary, guesses: guesses, isOwnFormat: records is LineRecords<OwnFormat>)
         } catch {
             throw TraceError(file: bytes.file, reason: error.reason)
         }

@@ -5,7 +5,10 @@ struct RowIntake {
     private(set) var names = NodeNames()
     private(set) var plausibility = Plausibility()
     private(set) var dropped: [DropReason: Int] = [:]
-    private(set) var lastFailedCheck: Int64?  // ns
+    private var lastFailedCheck: Int64?  // ns
+    /// The time of the last line that was not selected, in nanoseconds.
+    var lastOtherLine: Int64?
+    var odd = OddLines()
     var sorter: RowSorter
     /// Rows of new nodes that are totals, unless another row follows.
     private var held: [(row: RawRow, line: Int)] = []
@@ -13,6 +16,14 @@ struct RowIntake {
     init(capacity: Int) { sorter = RowSorter(capacity: capacity) }
 
     mutating func drop(_ reason: DropReason) { dropped[reason, default: 0] += 1 }
+
+    /// Until when the rows that are no heartbeats show that the nodes were observed, in nanoseconds.
+    var end: Int64? { [lastFailedCheck, lastOtherLine].compactMap(\.self).max() }
+
+    mutating func dropOddLine(_ error: TraceError, mayBeTorn: Bool) throws(TraceError) {
+        try odd.note(error)
+        drop(mayBeTorn ? .incomplete : .unreadable)
+    }
 
     mutating func dropFailedCheck(at time: Int64) {
         drop(.failedCheck)
@@ -70,9 +81,11 @@ struct RowIntake {
     }
 
     private func refusal(of found: RecordedArrival, _ records: borrowing some RecordSource) -> TraceError {
-        records.error(
+        var error = records.error(
             names.names.count > Self.maxNodes
                 ? "the trace has more than the maximum of \(Self.maxNodes) nodes: name the right column with --node-column"
                 : "node must be 1 to 255 bytes of UTF-8 without control characters, found \(quoted(found.node))")
+        error.isOfOneLine = names.names.count <= Self.maxNodes
+        return error
     }
 }

@@ -2,9 +2,7 @@
 struct NodeChoice {
     enum Nodes: Equatable {
         /// The cells of these columns, joined by slashes. Without any, all rows belong to one node.
-        case cells([Int])
-        /// A word of the cells in this column. The first is 1.
-        case word(Int, column: Int)
+        case cells([CellPart])
         /// Each of these columns is a node, which is heard in the rows where it has a value.
         case headers([Int], zeroFails: Bool)
     }
@@ -21,13 +19,18 @@ struct NodeChoice {
         var title: String { quoted(cells.title) }
     }
 
-    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions) throws(MalformedLine) {
+    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
         if options.nodeColumn == "headers", sample.index(named: "headers") == nil {
             useHeaders(sample, time)
         } else if let (cells, position) = options.nodeColumn.flatMap({ Self.word(named: $0, sample) }) {
-            (nodes, codes) = (.word(position, column: cells.index), cells.codes(ofWord: position))
+            use([sample.word(position, of: cells.index)])
         } else if let text = options.nodeColumn {
             use(try sample.columns(text, of: "--node-column", atMost: 8))
+        } else if let index = sample.fields.statedNodes {
+            use([sample.column(index)])
+            return
+        } else if isLog, chooseWord(sample, time) {
+            return
         } else if let index = sample.fields.roles[.node] {
             use([sample.column(index)])
             if sample.column(index).values.count == 1 { warnOfOtherNodes(than: index, sample, time) }
@@ -40,6 +43,20 @@ struct NodeChoice {
         if options.nodeColumn == nil, warnings.isEmpty, Set(codes ?? []).count <= 1 { warnOfWords(sample, time) }
         if isGuess, warnings.isEmpty, nodes == .cells([]) { warnOfNames(sample, time) }
         if options.nodeColumn == nil, warnings.isEmpty { warnOfOneSender(sample, time) }
+    }
+
+    /// - Returns: False if the lines of the log have no pace that could show its nodes.
+    private mutating func chooseWord(_ sample: TableSample, _ time: TimeChoice) -> Bool {
+        let found = NodeWord(sample, times: time.times.prefix(sample.consecutive), apartFrom: time.taken)
+        if let cells = found.cells {
+            use([cells])
+            warnings += [found.doubt].compactMap(\.self)
+            return true
+        }
+        guard found.cadence.isRegular else { return false }
+        let names = sample.guessable.filter { $0.values.count == 1 && $0.filled == sample.count && $0.nodeHint > .none }
+        if let name = names.max(by: { $0.nodeHint < $1.nodeHint }) { use([name]) } else { warnOfNames(sample, time) }
+        return true
     }
 
     /// Checks the choice against its result. One sender whose address changes looks like several irregular nodes.
@@ -71,7 +88,7 @@ struct NodeChoice {
         else { return }
         let rows = SampleTimes(time.times, of: sample)
         let position = (1...15).first { position in
-            let codes = cells.codes(ofWord: position)
+            let codes = sample.word(position, of: cells.index).codes
             let count = Set(codes.compactMap(\.self)).count
             guard count > 1, count * 5 <= codes.count else { return false }
             let rhythm = rows.rhythm(nodes: codes)
@@ -96,7 +113,7 @@ struct NodeChoice {
     }
 
     private mutating func use(_ columns: [TableSample.Column]) {
-        nodes = .cells(columns.map(\.index))
+        nodes = .cells(columns.map(\.part))
         guard let first = columns.first else { return }
         codes = columns.dropFirst().reduce(first.codes) { Self.joined($0, $1.codes) }
     }
@@ -142,7 +159,7 @@ struct NodeChoice {
         among columns: [TableSample.Column], _ sample: TableSample, _ time: TimeChoice
     ) throws(MalformedLine) {
         let rows = SampleTimes(time.times, of: sample)
-        let filled = columns.filter { $0.filled * 2 >= sample.count || $0.nodeHint == .plain }
+        let filled = columns.filter { $0.filled * 2 >= sample.count }
         let repeating = filled.filter { $0.values.count > 1 && Self.repeats($0, sample) }
             .map { Candidate(cells: $0, rhythm: rows.rhythm(nodes: $0.codes)) }
         let constant = filled.filter { $0.values.count == 1 && $0.nodeHint > .none }.max {
@@ -215,9 +232,12 @@ struct NodeChoice {
     private mutating func choose(_ cells: TableSample.Column, despite rivals: [Candidate]) {
         use([cells])
         guard let rival = rivals.first(where: { !$0.cells.divides(like: cells) }) else { return }
-        warnings.append(
-            "the nodes were read from the column \(quoted(cells.title)), but \(rival.title) divides the rows in another way: "
-                + "choose one or both with --node-column")
+        warnings.append(Self.doubt(about: cells, despite: rival.cells))
+    }
+
+    static func doubt(about cells: TableSample.Column, despite rival: TableSample.Column) -> String {
+        "the nodes were read from the column \(quoted(cells.title)), but \(quoted(rival.title)) divides the rows in another way: "
+            + "choose one or both with --node-column"
     }
 
     /// A dashboard exports a column for each node, which is empty or 0 while the node is silent.
@@ -238,7 +258,8 @@ struct NodeChoice {
                 || cells.share { NumberStyle.isNumber($0.part(..<($0.firstIndex(of: 0x20) ?? 0))) } >= 0.9
             return isMeasured && (cells.name.metric != nil || kind(cells).isEmpty || cells.name.sequence == .none)
         }
-        guard named.count >= 2, areOutcomes || areReadings else { return false }
+        // A sender that numbers its rows is one node.
+        guard named.count >= 2, areOutcomes || areReadings, !named.contains(where: \.countsRows) else { return false }
         let rows = time.times.count { $0 != nil }
         let hasGaps = named.contains { $0.filled < rows }
         let areSeries = named.allSatisfy { $0.name.metric != nil }
@@ -293,7 +314,7 @@ extension TableSample.Column {
     }
 
     /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
-    fileprivate static func isAddress(_ text: UnsafeRawBufferPointer) -> Bool {
+    static func isAddress(_ text: UnsafeRawBufferPointer) -> Bool {
         guard !text.contains(where: \.isPadding), !NumberStyle.isNumber(text) else { return false }
         let (points, colons) = (text.count { $0 == UInt8(ascii: ".") }, text.count { $0 == UInt8(ascii: ":") })
         return points >= (text.first?.isDecimalDigit == true ? 3 : 2) || colons >= 3
@@ -303,7 +324,7 @@ extension TableSample.Column {
     /// Whether several addresses or numbered names, such as `web-1`, come more than once in it. In a file that is too short
     /// for a rhythm, any words that take turns count.
     fileprivate var hasNamesOfNodes: Bool {
-        guard name.node != .against || name.isDestination, values.count * 2 <= filled else { return false }
+        guard name.node != .against || name.isDestination, values.count * 2 <= filled, !hasThreads else { return false }
         let turns = zip(codes, codes.dropFirst()).count { $0 != nil && $1 != nil && $0 != $1 }
         if codes.count < 30, name.isAnonymous, !isNumeric, turns * 3 > codes.count * 2 { return true }
         let rowsByValue = Dictionary(codes.compactMap(\.self).map { ($0, 1) }, uniquingKeysWith: +)
@@ -318,10 +339,9 @@ extension TableSample.Column {
         return Unicode.Scalar(first).properties.isAlphabetic && !text.contains { $0.isOne(of: " :=.") }
     }
 
-    /// For each row, a number for the word at this position.
-    fileprivate func codes(ofWord position: Int) -> [Int?] {
-        var words = NodeNames()
-        return map { words.index(of: LogMessage.word(position, of: $0)) }
+    fileprivate var countsRows: Bool {
+        let numbers = map(NumberStyle.wholeNumber).compactMap(\.self)
+        return name.node == .weak && zip(numbers, numbers.dropFirst()).count { $0 &+ 1 == $1 } * 2 > codes.count
     }
 
     /// One damaged cell must not turn a measurement with few values into names.
@@ -329,14 +349,14 @@ extension TableSample.Column {
         let share = share(where: NumberStyle.isNumber)
         return share >= 0.9 || share > 0.5 && map { NumberStyle.isNumber($0) }.count { $0 == false } * 100 <= filled
     }
-    fileprivate var hasFractions: Bool { isNumeric && share { NumberStyle.wholeNumber($0) == nil } > 0.1 }
+    var hasFractions: Bool { isNumeric && share { NumberStyle.wholeNumber($0) == nil } > 0.1 }
     /// Whether all its values are 0 or 1.
     var isBinary: Bool {
         values.count <= 4 && share { [0, 1].contains(NumberStyle.wholeNumber($0)) } == 1
     }
 
     /// Whether rows have the same value in it exactly if they have in the other.
-    fileprivate func divides(like other: Self) -> Bool {
+    func divides(like other: Self) -> Bool {
         let pairs = zip(codes, other.codes).compactMap { own, other in own.flatMap { own in other.map { [own, $0] } } }
         let count = Set(pairs).count
         return count == Set(pairs.map { $0[0] }).count && count == Set(pairs.map { $0[1] }).count

@@ -8,31 +8,26 @@ struct TableColumns {
     /// Judges the cells where each column is a node.
     private var outcomes: StatusColumn
     private let titles: [String]
+    private let listed: [Int]
     private let headers: [[UInt8]]
     private let isNodeGuessed: Bool
     private let guessedSequence: String?
     private var doubts: [String]
     private var joined: [UInt8] = []
 
-    /// A few rows that cannot be read are dropped. The first one is named, in a warning or in an error.
-    private var unreadable = 0
-    private var firstUnreadable: TraceError?
-    /// Those before the last row that could be read. The others may be a footer.
-    private var unreadableAmongRows = 0
-    private var readable = 0
-
     private static let onlyNode: StaticString = "node"
 
     /// - Parameter sample: With at least one row.
-    init(_ sample: TableSample, options: TraceOptions) throws(MalformedLine) {
+    init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
         let times = try TimeChoice(sample, options: options)
-        let node = try NodeChoice(sample, time: times, options: options)
+        let node = try NodeChoice(sample, time: times, options: options, isLog: isLog)
         let numbers = try SequenceChoice(sample, time: times, node: node, options: options)
         (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
         doubts = times.warnings + node.warnings + numbers.warnings
         isNodeGuessed = node.isGuess
         guessedSequence = numbers.guessedTitle
         titles = sample.fields.names.indices.map(sample.title)
+        listed = sample.listed
         headers = sample.fields.names.map { Array($0.utf8) }
         let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
         let statuses = try StatusChoice(sample, apartFrom: taken, node: node, options: options)
@@ -50,7 +45,7 @@ struct TableColumns {
         do throws(TimeColumn.Failure) {
             found.arrival = try time.nanoseconds(in: fields)
             if let column = status?.column, status?.isFailure(fields[column]) == true {
-                readable += 1
+                intake.odd.noteReadable()
                 return intake.dropFailedCheck(at: found.arrival)
             }
             if let column = sent?.column, !fields[column].isMissingValue {
@@ -65,15 +60,10 @@ struct TableColumns {
         } catch {
             return try drop(error, records, &intake)
         }
-        readable += 1
-        unreadableAmongRows = unreadable
+        intake.odd.noteReadable()
         switch nodes {
         case .cells(let columns):
             found.node = name(columns, fields)
-            guard !found.node.isEmpty else { return intake.drop(.noNode) }
-            try intake.add(found, of: records)
-        case .word(let position, let column):
-            found.node = LogMessage.word(position, of: fields[column])
             guard !found.node.isEmpty else { return intake.drop(.noNode) }
             try intake.add(found, of: records)
         case .headers(let columns, let zeroFails):
@@ -87,15 +77,23 @@ struct TableColumns {
         }
     }
 
-    @inline(__always) private mutating func name(_ columns: [Int], _ fields: RecordFields) -> UnsafeRawBufferPointer {
+    /// Drops a line that is not selected. Its time still shows that the program ran, and when midnight passed.
+    mutating func skip(_ fields: RecordFields, into intake: inout RowIntake) {
+        intake.drop(fields.reportsFailure ? .failedCheck : .otherKind)
+        if let time = try? time.nanoseconds(in: fields) { intake.lastOtherLine = time }
+    }
+
+    @inline(__always) private mutating func name(_ columns: [CellPart], _ fields: RecordFields)
+        -> UnsafeRawBufferPointer
+    {
         guard let first = columns.first else {
             return UnsafeRawBufferPointer(start: Self.onlyNode.utf8Start, count: Self.onlyNode.utf8CodeUnitCount)
         }
-        guard columns.count > 1 else { return fields[first] }
+        guard columns.count > 1 else { return first.of(fields[first.column]) }
         joined.removeAll(keepingCapacity: true)
-        for column in columns where !fields[column].isEmpty {
+        for part in columns where !fields[part.column].isEmpty {
             if !joined.isEmpty { joined.append(UInt8(ascii: "/")) }
-            joined += fields[column]
+            joined += part.of(fields[part.column])
         }
         return fields.copy(joined)
     }
@@ -105,36 +103,27 @@ struct TableColumns {
     ) throws(TraceError) {
         let error = records.error(failure.reason)
         if failure.isFatal, !records.mayBeTorn { throw error }
-        unreadable += 1
-        let first = firstUnreadable ?? error
-        firstUnreadable = first
-        if unreadable > 1000 + readable { throw first }
-        intake.drop(records.mayBeTorn ? .incomplete : .unreadable)
+        try intake.dropOddLine(error, mayBeTorn: records.mayBeTorn)
     }
 
     /// Adds the columns, and the doubts about them, after the last row.
-    ///
-    /// - Throws: If too many rows could not be read.
-    func finish(_ summary: inout TraceSummary) throws(TraceError) {
-        if let first = firstUnreadable {
-            guard unreadable * 2 <= readable, unreadableAmongRows * 10 <= readable, unreadable <= 20 + readable / 100
-            else {
-                throw first
-            }
-            let place = first.line.map { "line \($0): " } ?? ""
-            let count = unreadable == 1 ? "1 row was dropped;" : "\(unreadable) rows were dropped; the first is"
-            summary.warnings.append("\(count) \(place)\(first.reason)")
-        }
+    func finish(_ summary: inout TraceSummary) {
         let times = time.columns
         let used = Set(times + nodes.columns + (sent?.columns ?? []) + [sequence, status?.column].compactMap(\.self))
         summary.columns = TraceSummary.Columns(
             time: times.map { titles[$0] }, node: nodes.columns.map { titles[$0] },
             sequence: sequence.map { titles[$0] },
             sent: sent.map { titles[$0.column] }, status: status.map { titles[$0.column] },
-            ignored: titles.indices.filter { !used.contains($0) }.map { titles[$0] })
+            ignored: listed.filter { !used.contains($0) }.map { titles[$0] })
         summary.guessedSequence = guessedSequence
         summary.unit = time.unit
-        summary.warnings += doubts + time.warnings + [status?.warning, outcomes.warning].compactMap(\.self)
+        summary.remarks += doubts + time.warnings + [outcomes.warning].compactMap(\.self)
+        guard let status, let warning = status.warning else { return }
+        if status.doubtfulFailures > summary.rows {
+            summary.doubts.append(warning)
+        } else {
+            summary.remarks.append(warning)
+        }
     }
 
     var guesses: Plausibility.Guesses {
@@ -145,8 +134,8 @@ struct TableColumns {
 extension NodeChoice.Nodes {
     var columns: [Int] {
         switch self {
-        case .cells(let columns), .headers(let columns, _): columns
-        case .word(_, let column): [column]
+        case .cells(let parts): parts.map(\.column)
+        case .headers(let columns, _): columns
         }
     }
 }

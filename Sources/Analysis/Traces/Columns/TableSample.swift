@@ -5,7 +5,8 @@
 final class TableSample {
     /// The cells of one column, with each different text once.
     struct Column {
-        let index: Int
+        let part: CellPart
+        var index: Int { part.column }
         let name: ColumnName
         /// What reports call it: its name, or else its number from 1.
         let title: String
@@ -29,9 +30,26 @@ final class TableSample {
         func text(_ row: Int) -> [UInt8] { codes[row].map { values[$0] } ?? [] }
     }
 
-    private struct Row {
-        var bytes: [UInt8] = []
-        var ends: [UInt32] = []
+    struct Row {
+        private var bytes: [UInt8] = []
+        private var ends: [UInt32] = []
+
+        init(_ fields: RecordFields) {
+            ends.reserveCapacity(fields.filledColumns.count)
+            for column in fields.filledColumns.prefix(fields.names.count) {
+                bytes += fields[column].prefix(NodeNames.maxLength + 1)
+                ends.append(UInt32(bytes.count))
+            }
+        }
+
+        var size: Int { bytes.count + 4 * ends.count }
+
+        subscript(part: CellPart) -> ArraySlice<UInt8> {
+            let index = part.column
+            guard index < ends.count else { return [] }
+            let cell = bytes[Int(index == 0 ? 0 : ends[index - 1])..<Int(ends[index])]
+            return part == CellPart(column: index) ? cell : cell.withUnsafeBytes { ArraySlice(part.of($0)) }
+        }
     }
 
     /// Only so many columns are guessed from. An option can name any.
@@ -58,14 +76,14 @@ final class TableSample {
         while let record = try records.next() {
             guard case .fields = record else { continue }
             if consecutive < Self.maxFirstRows, cells < Self.maxCells {
-                rows.append(Self.row(fields))
+                rows.append(Row(fields))
                 cells += fields.names.count
                 consecutive += 1
                 continue
             }
             defer { seen += 1 }
             guard seen % distance == 0 else { continue }
-            others.append(Self.row(fields))
+            others.append(Row(fields))
             if others.count >= Self.maxOtherRows || others.count * fields.names.count > Self.maxCells {
                 others = stride(from: 0, to: others.count, by: 2).map { others[$0] }
                 distance *= 2
@@ -74,19 +92,22 @@ final class TableSample {
         rows += others
     }
 
-    private static func row(_ fields: RecordFields) -> Row {
-        var row = Row()
-        row.ends.reserveCapacity(fields.names.count)
-        for column in fields.names.indices {
-            row.bytes += fields[column].prefix(NodeNames.maxLength + 1)
-            row.ends.append(UInt32(row.bytes.count))
-        }
-        return row
+    init(_ rows: [Row], of fields: RecordFields) {
+        self.fields = fields
+        self.rows = rows
+        consecutive = rows.count
     }
+
+    func subset(_ indices: [Int]) -> TableSample { TableSample(indices.map { rows[$0] }, of: fields) }
+    func text(of part: CellPart, in row: Int) -> [UInt8] { Array(rows[row][part]) }
 
     var count: Int { rows.count }
     /// Those that have a value in some row.
-    var guessable: [Column] { fields.names.indices.prefix(Self.maxGuessed).map(column).filter { $0.filled > 0 } }
+    var guessable: [Column] {
+        Array(
+            fields.names.indices.prefix(4 * Self.maxGuessed).lazy.map(column).filter { $0.filled > 0 }.prefix(
+                Self.maxGuessed))
+    }
 
     func title(of index: Int) -> String {
         fields.names[index].isEmpty ? "\(index + 1)" : String(fields.names[index].prefix(60))
@@ -94,12 +115,28 @@ final class TableSample {
 
     func column(_ index: Int) -> Column {
         if let column = made[index] { return column }
-        var column = Column(index: index, name: ColumnName(fields.names[index]), title: title(of: index))
+        let column = cells(CellPart(column: index), named: fields.names[index], title: title(of: index))
+        made[index] = column
+        return column
+    }
+
+    /// - Parameter position: From 1.
+    func word(_ position: Int, of index: Int) -> Column {
+        cells(CellPart(column: index, word: position), named: "", title: "\(title(of: index)):\(position)")
+    }
+
+    /// A column for each word if the cells are whole messages, and otherwise the column itself.
+    func words(in cells: Column) -> [Column] {
+        guard fields.sentences.contains(cells.index), cells.values.count > 1 else { return [cells] }
+        let longest = cells.values.map { $0.withUnsafeBytes { $0.wordCount } }.max() ?? 0
+        return (0..<min(longest, LogMessage.maxWords)).map { word($0 + 1, of: cells.index) }
+    }
+
+    private func cells(_ part: CellPart, named name: String, title: String) -> Column {
+        var column = Column(part: part, name: ColumnName(name), title: title)
         var known: [ArraySlice<UInt8>: Int] = [:]
         for row in rows {
-            let cell =
-                index < row.ends.count
-                ? row.bytes[Int(index == 0 ? 0 : row.ends[index - 1])..<Int(row.ends[index])] : []
+            let cell = row[part]
             guard !cell.withUnsafeBytes({ $0.isMissingValue }) else {
                 column.codes.append(nil)
                 continue
@@ -112,8 +149,11 @@ final class TableSample {
             column.codes.append(code)
             column.filled += 1
         }
-        made[index] = column
-        return column
+        let isWord = part.word != nil || !fields.words.isEmpty
+        guard isWord, !part.dropsPort, column.values.count * 3 > column.filled,
+            column.share(where: { CellPart.address(of: $0) != nil }) > 0.5
+        else { return column }
+        return cells(CellPart(column: part.column, word: part.word, dropsPort: true), named: name, title: title)
     }
 
     /// The columns that the value of an option names: one, or several with commas between them.
@@ -138,10 +178,13 @@ final class TableSample {
             }
     }
 
+    /// The columns that a report names. It leaves out the words that no message has.
+    var listed: [Int] { fields.names.indices.filter { !fields.words.contains($0) || column($0).filled > 0 } }
+
     /// The first columns, for a message.
     var titles: String {
-        let shown = fields.names.indices.prefix(12).map { quoted(String(title(of: $0).prefix(24))) }
-        return shown.joined(separator: ", ") + (fields.names.count > shown.count ? ", …" : "")
+        let shown = listed.prefix(12).map { quoted(String(title(of: $0).prefix(24))) }
+        return shown.joined(separator: ", ") + (listed.count > shown.count ? ", …" : "")
     }
 }
 

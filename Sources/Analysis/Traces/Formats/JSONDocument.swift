@@ -7,7 +7,9 @@ struct JSONDocument: BinaryFormat {
     private var advice = ""
     private var journal: JournalColumns?
 
-    var description: FormatDescription { FormatDescription(key: "json", title: "JSON", hasFields: true) }
+    var description: FormatDescription {
+        FormatDescription(key: "json", title: "JSON", hasFields: true, mayHaveKinds: true)
+    }
 
     init?(magic: UnsafeRawBufferPointer, options: TraceOptions) {
         var text = LineScanner(magic)
@@ -36,7 +38,8 @@ struct JSONDocument: BinaryFormat {
                 advice = JSONLines.advice(for: object)
             }
             journal?.begin(fields)
-            guard JSONObject.read(fields.copy(object), into: fields) else { return .dropped(.unreadable) }
+            fields.line = fields.copy(object)
+            guard JSONObject.read(fields.line, into: fields) else { return .dropped(.unreadable) }
             journal?.finish(fields)
             return .fields
         }

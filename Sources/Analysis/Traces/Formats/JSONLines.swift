@@ -2,7 +2,9 @@
 struct JSONLines: LineFormat {
     private var journal: JournalColumns?
 
-    var description: FormatDescription { FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true) }
+    var description: FormatDescription {
+        FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true, mayHaveKinds: true)
+    }
 
     /// How to convert a document that begins with these bytes.
     static func advice(for document: [UInt8]) -> String {
@@ -51,12 +53,8 @@ struct JSONLines: LineFormat {
 
 /// What the fields of systemd's journal mean.
 ///
-/// The node is the first of host, unit, program, and message that has several values, all of which repeat.
-///
 /// Source: systemd.journal-fields(7).
 struct JournalColumns {
-    private let node: String
-
     private static let time = "__REALTIME_TIMESTAMP"
     /// They number the entries of the whole journal, or use other clocks.
     private static let misleading = [
@@ -67,23 +65,7 @@ struct JournalColumns {
     /// - Parameter objects: The first ones of a file.
     /// - Returns: Nil if they are no entries of the journal.
     init?(_ objects: [[UInt8]]) {
-        let (fields, names) = (
-            RecordFields(), [Self.time, "_HOSTNAME", "_SYSTEMD_UNIT", "SYSLOG_IDENTIFIER", "MESSAGE"]
-        )
-        Self.add(names, to: fields)
-        let rows: [[[UInt8]]] = objects.compactMap { object in
-            object.withUnsafeBytes {
-                fields.clear()
-                let isEntry = JSONObject.read(JSONLines.stripped($0), into: fields) && !fields[0].isEmpty
-                return isEntry ? names.indices.map { Array(fields[$0]) } : nil
-            }
-        }
-        guard !rows.isEmpty else { return nil }
-        let column = names.indices.dropFirst().first { column in
-            let values = Set(rows.map { $0[column] }).subtracting([[]])
-            return values.count > 1 && (column == 1 || values.count * 3 <= rows.count)
-        }
-        node = names[column ?? 1]
+        guard objects.contains(where: { $0.contains("\"\(Self.time)\"".utf8) }) else { return nil }
     }
 
     private static func add(_ names: [String], to fields: RecordFields) {
@@ -93,7 +75,7 @@ struct JournalColumns {
     /// Before an entry is read.
     func begin(_ fields: RecordFields) {
         guard fields.names.isEmpty else { return }
-        Self.add([Self.time, node] + Self.misleading, to: fields)
+        Self.add([Self.time, "_HOSTNAME"] + Self.misleading + ["MESSAGE"], to: fields)
         fields.assign(.time, to: 0, unit: .microseconds)
         fields.assign(.node, to: 1)
     }

@@ -45,7 +45,7 @@ struct LineStamp {
     var message: UnsafeRawBufferPointer {
         var text = LineScanner(rest)
         text.skip(anyOf: " \t:,;|>")
-        _ = text.skip("- ") || text.skip("-> ")
+        _ = text.skip("- ") || text.skip("-> ") || rest.starts(with: "-") && text.skip("-")
         text.skip(anyOf: " ")
         return text.rest
     }

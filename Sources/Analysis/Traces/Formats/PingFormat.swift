@@ -8,17 +8,17 @@ import PhiCivilTime
 /// Nov 21 12:35:17 64 bytes from 10.0.0.1: icmp_seq=11 ttl=64 time=0.512 ms
 /// ```
 ///
-/// The node's name is the address that answered. A request was sent one round-trip time before its reply arrived. Lines that are no
+/// A request was sent one round-trip time before its reply arrived. Lines that are no
 /// `PingReply` are skipped: losses are visible as gaps in the numbers.
 struct PingFormat: LineFormat {
     private var times: TimeReader
-    private var addresses = NodeNames()
-    private var numberings: [PingNumbering] = []  // by address
-    /// The address that answered last, if its replies have no numbers.
+    private var targets: PingTargets
+    /// The node that answered last, if its replies have no numbers.
     private var unnumbered: Int?
 
     var description: FormatDescription {
-        FormatDescription(key: "ping", title: "output of ping", hasFields: false, warnings: times.notes)
+        FormatDescription(
+            key: "ping", title: "output of ping", hasFields: false, warnings: times.notes + targets.warnings)
     }
 
     static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool {
@@ -33,12 +33,17 @@ struct PingFormat: LineFormat {
             let message = LineStamp(line, times, mayBeElapsed: true)?.message ?? line
             return (
                 isCertain: Self.address(inHeader: message) != nil || Self.isAnnounced(by: line),
-                isOfPing: PingReply.concernsRequest(message)
+                isOfPing: PingReply.concernsRequest(message),
+                isReply: message.count < line.count && (try? PingReply(message)) != nil
             )
         }
         let count = lines.count(where: \.isOfPing)
         guard lines.contains(where: \.isCertain) || count > 0 && count * 4 >= lines.count
         else { return nil }
+        // The cells of a table may quote ping.
+        guard lines.contains(where: \.isReply) || TableFormat(head: head, options: options)?.hasNamedTimes != true
+        else { return nil }
+        targets = PingTargets(areOneNode: options.nodeColumn == "none")
         try head.refuseGaps(times)
         var surveyed = times
         _ = head.meanings { line in LineStamp(line, times).map { surveyed.survey($0.time) } }
@@ -51,7 +56,8 @@ struct PingFormat: LineFormat {
         if let own = stamp.flatMap({ LineStamp($0.message, times) }), own.isNumber, own.isInBrackets { stamp = own }
         let message = stamp?.message ?? line.bytes
         if let pinged = Self.address(inHeader: message) {
-            if let node = addresses.index(ofKnown: pinged) { numberings[node].restart() }
+            var words = LineScanner(message.part("PING ".count...))
+            targets.beginRun(to: words.parse(upTo: " ("), at: pinged)
             return .nothing
         }
         let parsed = Result { () throws(MalformedLine) in try PingReply(message) }
@@ -64,16 +70,16 @@ struct PingFormat: LineFormat {
         guard let reply = try parsed.get() else {
             // Windows prints one line for each request. Only its headings end with a colon, and its figures have an equals sign.
             if let unnumbered, !message.isEmpty, message.stripped().last != UInt8(ascii: ":"), !message.has("=") {
-                numberings[unnumbered].skip()
+                targets.numberings[unnumbered].skip()
             }
             return .nothing
         }
         guard let stamp = stamp ?? LineStamp(reply.rest, times) else {
-            throw MalformedLine(
+            throw .odd(
                 "the line must begin with the time of the reply, as with 'ping -D' on Linux, 'ping --apple-time' on macOS, "
                     + "or 'ping … | ts', found \(quoted(line.bytes))")
         }
-        return .arrival(try arrival(of: reply, at: nanoseconds(of: stamp)))
+        return .arrival(try arrival(of: reply, at: nanoseconds(of: stamp), fields))
     }
 
     private mutating func nanoseconds(of stamp: LineStamp) throws(MalformedLine) -> Int64 {
@@ -85,24 +91,25 @@ struct PingFormat: LineFormat {
             else { throw .outOfRange }
             return time
         } catch {
-            throw MalformedLine("the time \(quoted(stamp.time)) cannot be read: \(error.reason)")
+            throw .odd("the time \(quoted(stamp.time)) cannot be read: \(error.reason)")
         }
     }
 
-    private mutating func arrival(of reply: PingReply, at arrival: Int64) throws(MalformedLine) -> RecordedArrival {
-        guard let node = addresses.index(of: reply.address) else {
-            throw MalformedLine(
+    private mutating func arrival(of reply: PingReply, at arrival: Int64, _ fields: RecordFields) throws(MalformedLine)
+        -> RecordedArrival
+    {
+        guard let node = targets.node(at: reply.address) else {
+            throw .odd(
                 "the address must be 1 to 255 bytes without control characters, found \(quoted(reply.address))")
         }
-        if node == numberings.count { numberings.append(PingNumbering()) }
         unnumbered = reply.sequence == nil ? node : nil
         let sent = reply.roundTrip.map { Int64(clamping: Int128(arrival) - Int128($0)) }
         let number =
             reply.sequence.map {
-                numberings[node].number(of: $0, sent: sent ?? arrival, isDuplicate: reply.isDuplicate)
+                targets.numberings[node].number(of: $0, sent: sent ?? arrival, isDuplicate: reply.isDuplicate)
             }
-            ?? numberings[node].skip()
-        return RecordedArrival(node: reply.address, sequence: number, sent: sent, arrival: arrival)
+            ?? targets.numberings[node].skip()
+        return RecordedArrival(node: fields.copy(targets.names[node]), sequence: number, sent: sent, arrival: arrival)
     }
 
     /// The address in `PING web.example (10.0.0.1) 56…` or `PING web(web.example (fd00::1)) 56…`, which ping prints when it starts.

@@ -106,7 +106,7 @@ struct PingReply {
     }
 
     private static func malformed(_ line: UnsafeRawBufferPointer) -> MalformedLine {
-        MalformedLine(
+        .odd(
             "the line must be a reply such as '64 bytes from 10.0.0.1: icmp_seq=7 ttl=64 time=0.512 ms', found \(quoted(line))"
         )
     }

@@ -13,7 +13,9 @@ struct OwnFormat: LineFormat {
     /// With anything but comments above its header, or with other columns by an option, it is read as a table.
     init?(head: TraceHead, options: TraceOptions) {
         let first = head.lines.first { !$0.isEmpty && $0.first != UInt8(ascii: "#") }
-        guard options.columnOption == nil, first?.elementsEqual(Self.header.utf8) == true else { return nil }
+        guard options.columnOption == nil, options.pattern == nil, first?.elementsEqual(Self.header.utf8) == true else {
+            return nil
+        }
     }
 
     @inline(__always)
@@ -65,7 +67,7 @@ struct OwnFormat: LineFormat {
 
     private static func record(_ row: CellSplitter.Row, _ fields: RecordFields) throws(MalformedLine) -> Record {
         guard row.count >= 4, row.filled <= 4 else {
-            throw MalformedLine("the line must have the 4 fields \(header), found \(row.count)")
+            throw .odd("the line must have the 4 fields \(header), found \(row.count)")
         }
         // A second line of the header may have units.
         if fields[3].first?.isDecimalDigit == false, !fields[1].contains(where: \.isDecimalDigit),
@@ -90,6 +92,6 @@ struct OwnFormat: LineFormat {
         if let number = NumberStyle.wholeNumber(text) { return number }
         let digits = text.first == UInt8(ascii: "-") ? text.dropFirst() : text[...]
         let range = !digits.isEmpty && digits.allSatisfy(\.isDecimalDigit) ? " from \(Int64.min) to \(Int64.max)" : ""
-        throw MalformedLine("\(field) must be \(right)\(range), found \(quoted(text))")
+        throw .odd("\(field) must be \(right)\(range), found \(quoted(text))")
     }
 }

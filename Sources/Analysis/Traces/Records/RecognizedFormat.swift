@@ -17,7 +17,16 @@ enum RecognizedFormat {
         do { if let format = try binary.get() { self = .binary(format); return } } catch {
             throw TraceError(file: bytes.file, reason: error.reason)
         }
-        let head = try Self.head(of: bytes, options)
+        var reader = LineReader(bytes)
+        let head = try Self.head(&reader, options)
+        if head.mayBePreamble, OwnFormat(head: head, options: options) == nil,
+            TableFormat(head: head, options: options)?.hasNamedTimes != true,
+            let later = try head.afterPreamble(readingOn: &reader), let format = try? Self.format(of: later, options),
+            (format as? TableFormat)?.hasNamedTimes != false
+        {
+            self = .lines(format)
+            return
+        }
         guard let first = head.lines.firstIndex(where: { $0.contains { !$0.isPadding } }) else {
             let found = head.lines.count < TraceHead.maxLines ? "an empty file" : "only empty lines at its start"
             throw TraceError(file: bytes.file, reason: "\(Self.rule), found \(found)")
@@ -27,8 +36,7 @@ enum RecognizedFormat {
             return
         }
         do throws(MalformedLine) {
-            for kind in KnownFormats.lines + [TableFormat.self] {
-                guard let format = try kind.init(head: head, options: options) else { continue }
+            if let format = try Self.format(of: head, options) {
                 self = .lines(format)
                 return
             }
@@ -57,6 +65,17 @@ enum RecognizedFormat {
         }
     }
 
+    private static func format(of head: TraceHead, _ options: TraceOptions) throws(MalformedLine) -> (any LineFormat)? {
+        lazy var table = TableFormat(head: head, options: options)
+        if let name = options.namedColumn, table?.hasColumn(name) == true { return table }
+        for kind in KnownFormats.lines {
+            guard let format = try kind.init(head: head, options: options) else { continue }
+            let lacksColumns = options.namedColumn != nil && !format.description.hasFields
+            return lacksColumns ? table ?? format : format
+        }
+        return table
+    }
+
     private static func binary(
         _ magic: UnsafeRawBufferPointer, _ options: TraceOptions
     ) throws(MalformedLine) -> (any BinaryFormat)? {
@@ -71,8 +90,8 @@ enum RecognizedFormat {
         return nil
     }
 
-    private static func head(of bytes: ByteReader, _ options: TraceOptions) throws(TraceError) -> TraceHead {
-        var (head, length, lines) = (TraceHead(), 0, LineReader(bytes))
+    private static func head(_ lines: inout LineReader, _ options: TraceOptions) throws(TraceError) -> TraceHead {
+        var (head, length) = (TraceHead(), 0)
         let kinds = KnownFormats.lines
         while head.lines.count < TraceHead.maxLines, length < TraceHead.maxBytes, let line = try lines.next() {
             head.lines.append(Array(line.bytes))

@@ -10,8 +10,16 @@ final class RecordFields {
     private(set) var roles: [ColumnRole: Int] = [:]
     /// The units of numeric times that the format knows, by column.
     private(set) var units: [Int: TimeUnit] = [:]
-    /// The columns that have the words of a message in a log.
+    /// The columns that have the words of a message in a log. The column after them says whether it reports a failure.
     var words = 0..<0
+    /// The columns whose names say that each cell is a whole message.
+    private(set) var sentences: [Int] = []
+    /// The column in which a `LineSelection` names the nodes.
+    private(set) var statedNodes: Int?
+    /// The text of the present record; empty if the file is no text.
+    var line = UnsafeRawBufferPointer.empty
+
+    private static let namesOfSentences: Set<Substring> = ["msg", "message", "event", "log", "prefix"]
 
     private let cells = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: maxColumns)
     private let copies = UnsafeMutableRawBufferPointer.allocate(byteCount: maxCopiedBytes, alignment: 1)
@@ -40,6 +48,8 @@ final class RecordFields {
     /// - Returns: Nil if there are too many.
     @discardableResult func addColumn(_ name: String) -> Int? {
         guard names.count < Self.maxColumns else { return nil }
+        let lastWord = name.lowercased().split { $0 == "." || $0 == "@" }.last ?? ""
+        if Self.namesOfSentences.contains(lastWord) { sentences.append(names.count) }
         names.append(name)
         return names.count - 1
     }
@@ -49,6 +59,15 @@ final class RecordFields {
         roles[role] = column
         units[column] = unit
     }
+
+    func state(node: UnsafeRawBufferPointer, inColumn name: String) {
+        if statedNodes == nil { statedNodes = addColumn(name) }
+        if let statedNodes { self[statedNodes] = node }
+    }
+
+    var reportsFailure: Bool { !words.isEmpty && self[words.upperBound].spells("failed") }
+    /// All other cells of the present record are empty.
+    var filledColumns: Range<Int> { 0..<filled }
 
     /// Empty where the record has no cell. The bytes must stay valid until the next record is read.
     subscript(column: Int) -> UnsafeRawBufferPointer {

@@ -48,6 +48,8 @@ struct FormatDescription {
     var title: String
     /// Whether the records are `fields`, among which columns are chosen, or else `arrival`s.
     var hasFields: Bool
+    /// Whether the records may be the messages of a program, of which only one kind is a heartbeat.
+    var mayHaveKinds = false
     /// What the user should know about this file. They are asked for after the last record.
     var warnings: [String] = []
 }
@@ -58,6 +60,8 @@ enum Record {
     case nothing
     /// The cells are in `RecordFields`.
     case fields
+    /// The same for a line that is not selected. Its time shows until when the nodes were observed.
+    case unselected
     case arrival(RecordedArrival)
     /// A row of data that is no heartbeat.
     case dropped(DropReason)
@@ -86,6 +90,14 @@ package enum DropReason: String, Hashable, Sendable, CaseIterable {
 /// Why a record is invalid: what it must be, and what was found.
 struct MalformedLine: Error {
     var reason: String
+    /// Whether the following lines can be read in spite of it.
+    private(set) var isOfOneLine = false
 
     init(_ reason: String) { self.reason = reason }
+
+    static func odd(_ reason: String) -> MalformedLine {
+        var error = MalformedLine(reason)
+        error.isOfOneLine = true
+        return error
+    }
 }

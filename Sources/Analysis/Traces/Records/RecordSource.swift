@@ -43,13 +43,18 @@ struct LineRecords<Format: LineFormat>: RecordSource {
     @inline(__always) mutating func next() throws(TraceError) -> Record? {
         while let line = try lines.next() {
             mayBeTorn = line.ending == .endOfFile
-            if Format.mayHaveFields { fields.clear() }
+            if Format.mayHaveFields {
+                fields.clear()
+                fields.line = line.bytes
+            }
             do throws(MalformedLine) {
                 let record = try format.read(line, into: fields)
                 if case .nothing = record { continue }
                 return record
             } catch {
-                throw self.error(error.reason)
+                var located = self.error(error.reason)
+                located.isOfOneLine = error.isOfOneLine
+                throw located
             }
         }
         do { try format.finish() } catch { throw TraceError(file: lines.bytes.file, reason: error.reason) }

@@ -20,6 +20,15 @@ struct TableFormat: LineFormat {
         header = layout.header.map { Array($0.utf8) }
     }
 
+    /// Whether it has rows below a header that names a time.
+    var hasNamedTimes: Bool { layout.key != nil && layout.header.contains { ColumnName($0).time > .none } }
+
+    /// - Parameter names: The value of an option.
+    func hasColumn(_ names: String) -> Bool {
+        let first = ColumnName(String(names.prefix { $0 != "," }))
+        return layout.key != nil && !first.isAnonymous && layout.header.contains { ColumnName($0).words == first.words }
+    }
+
     var description: FormatDescription {
         var title =
             switch layout.separator {

@@ -32,9 +32,7 @@ struct TableLayout {
         func content(_ column: Int) -> Content { column < contents.count ? contents[column] : .text }
         /// Whether the cell has digits such as `13:05:07`, even if its time cannot be read.
         func showsClock(_ column: Int) -> Bool {
-            guard column < cells.count else { return false }
-            let shape = cells[column].utf8.map { $0.isDecimalDigit ? UInt8(ascii: "0") : $0 }
-            return shape.withUnsafeBytes { $0.has("0:00:00") }
+            column < cells.count && Array(cells[column].utf8).withUnsafeBytes { $0.showsClock }
         }
         var namesTime: Bool { cells.contains { ColumnName($0).time > .none } }
     }
@@ -198,7 +196,7 @@ struct TableLayout {
                 guard row.filled > 0 else { return nil }
                 let cells = (0..<min(row.count, RecordFields.maxColumns)).map { fields[$0] }
                 return Row(
-                    line: number, cells: cells.map { String(decoding: $0.prefix(256), as: UTF8.self) },
+                    line: head.offset + number, cells: cells.map { String(decoding: $0.prefix(256), as: UTF8.self) },
                     contents: cells.prefix(maxColumns).map { content(of: $0, reader) }, isComment: isComment)
             }
         }

@@ -56,12 +56,12 @@ struct StatusChoice {
             (cells.name.isMessage || cells.name.isAnonymous) && !sample.fields.words.contains(cells.index)
                 && cells.hasOnlyReports
         }
-        let roundTrips = columns.filter { $0.name.isRoundTrip && $0.share(where: NumberStyle.isNumber) >= 0.5 }
+        let roundTrips = columns.filter { $0.hasRoundTrips && $0.share(where: NumberStyle.isNumber) >= 0.5 }
         for cells in named + (named.contains(where: \.hasOnlyOutcomes) ? [] : roundTrips) + sentences {
             let found = StatusColumn(cells, isStated: false)
             let failed = found.failures(in: cells).count { $0 }
             // A round trip that most rows lack is just not always measured.
-            guard failed > 0, found.numbers != .roundTrips || failed * 2 <= sample.count else { continue }
+            guard failed > 0, found.numbers != .roundTrips || cells.filled * 2 >= sample.count else { continue }
             if found.numbers == .roundTrips {
                 warnings.append(
                     "rows without a time in the column \(quoted(cells.title)) were dropped as failed checks: "
@@ -124,11 +124,17 @@ extension TableSample.Column {
         return others.count < values.count && others.allSatisfy { $0.withUnsafeBytes { $0.isIgnoringCase("FALSE") } }
     }
 
+    /// A delay may also be that of one way, which can be negative. It is a round trip if some are no finite number.
+    var hasRoundTrips: Bool {
+        name.isRoundTrip || name.words.contains("delay") && (hasFailedReadings || codes.count - filled > 1)
+    }
+
     var isMostlySuccess: Bool { map { StatusWords.successes.contains($0) }.count { $0 == true } * 2 > filled }
 
     /// Whether it has measurements, and a word such as `unavailable` in place of some.
     var hasFailedReadings: Bool {
-        guard map(NumberStyle.isNumber).count(where: { $0 == true }) * 2 > filled else { return false }
+        let numbers = map(NumberStyle.isNumber).count { $0 == true }
+        guard numbers * 2 > filled || share(where: NumberStyle.isNumber) > 0.9 else { return false }
         let words = StatusColumn()
         return values.contains { $0.withUnsafeBytes { !$0[0].isDecimalDigit && words.judge($0) == .failure } }
     }
@@ -157,7 +163,7 @@ extension TableSample.Column {
     }
 
     /// Whether it has the levels of a log.
-    fileprivate var hasOnlyLevels: Bool { values.count > 1 && share { LogLevel($0, ignoringCase: true) != nil } == 1 }
+    var hasOnlyLevels: Bool { values.count > 1 && share { LogLevel($0, ignoringCase: true) != nil } == 1 }
 
     /// The usual value is `true`, or else a message of success in any language.
     private var isRarelyFalse: Bool {

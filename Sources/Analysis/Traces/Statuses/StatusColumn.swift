@@ -33,6 +33,7 @@ struct StatusColumn {
     private var isDoubtful = false
 
     private static let maxKnown = 4096
+    private static let infinities = WordList("inf infinity infinite ∞")
 
     /// One that knows only words, for a table in which each column is a node.
     init(successValues: SuccessValues? = nil) { self.successValues = successValues }
@@ -43,7 +44,7 @@ struct StatusColumn {
         column = cells.index
         place = "the column \(quoted(cells.title))"
         isState = cells.name.isState
-        isDoubtful = !isStated && cells.name.hasOtherSubject
+        isDoubtful = !isStated && cells.name.hasOtherSubject && !cells.hasRoundTrips
         trueFails = cells.name.isFailure
         numbers = Self.numbers(in: cells, isStated: isStated)
         let isEmptyOnSuccess = trueFails || numbers == .othersFail
@@ -59,7 +60,7 @@ struct StatusColumn {
         let name = cells.name
         let wholes = cells.map(NumberStyle.wholeNumber).compactMap(\.self)
         if name.isLoss { return .percentLost }
-        if name.isRoundTrip { return .roundTrips }
+        if cells.hasRoundTrips { return .roundTrips }
         let mayBeCodes = wholes.allSatisfy { $0 <= 0 || (100..<600).contains($0) }
         if mayBeCodes, wholes.contains(where: { (200..<400).contains($0) }), !name.isFailure { return .httpCodes }
         guard cells.isBinary || isStated else { return .nothing }
@@ -84,6 +85,9 @@ struct StatusColumn {
         return outcome == .failure
     }
 
+    /// The rows that were dropped although the column may not be about checks.
+    var doubtfulFailures: Int { isDoubtful ? tally.failures : 0 }
+
     /// Says which rows may have been misjudged. Ask for it after the last row.
     var warning: String? {
         guard isDoubtful, tally.failures > 0 else { return tally.warning(about: place, mayBeConstant: isState) }
@@ -106,6 +110,8 @@ struct StatusColumn {
         if let successValues { return successValues.contains(cell) ? .success : .failure }
         let code = UnsafeRawBufferPointer(rebasing: cell.prefix { !$0.isPadding && $0 != UInt8(ascii: "%") })
         if let number = NumberStyle.wholeNumber(code) { return isFailure(number: number) ? .failure : .success }
+        if Self.infinities.contains(code.stripped(of: "+-")) { return .failure }
+        if numbers == .roundTrips, !cell.contains(where: \.isDecimalDigit) { return judgeWords(cell) ?? .failure }
         if StatusWords.wording(of: cell).isEmpty { return .success }
         let isMeasurement = NumberStyle.isNumber(code)
         return judgeWords(cell) ?? (isMeasurement ? .success : nil)

@@ -13,9 +13,18 @@ package struct CivilZone: Sendable {
     /// Such as `+01:00`, for 3,600 seconds ahead of UTC.
     package static func name(ofOffset seconds: Int64) -> String {
         let minutes = abs(seconds) / 60
-        func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
         return "\(seconds < 0 ? "-" : "+")\(twoDigits(minutes / 60)):\(twoDigits(minutes % 60))"
     }
+
+    /// What clocks show at a Unix time, such as `2026-01-31 23:59:07`.
+    package func reading(at unix: Int64) -> String {
+        let (days, seconds) = (unix + offset(unix)).dividedRoundingDown(by: 86_400)
+        let date = CivilDay(daysSince1970: days)
+        let time = [seconds / 3600, seconds / 60 % 60, seconds % 60].map(Self.twoDigits).joined(separator: ":")
+        return "\(date.year)-\(Self.twoDigits(date.month))-\(Self.twoDigits(date.day)) \(time)"
+    }
+
+    private static func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
 
     /// The reading at which the day of a Unix time began.
     package func midnight(before unix: Int64) -> Int64 {

@@ -8,6 +8,17 @@ import PhiTraces
 struct TraceArguments: ParsableArguments {
     @Option(
         help: ArgumentHelp(
+            """
+            Regular expression that selects the lines that are heartbeats. Its first group names the node (default: in a log, \
+            the kind of message that is frequent and regular).
+            """, valueName: "regex"),
+        transform: { text in
+            _ = try Parsing.explained { try TracePattern(text) }
+            return text
+        })
+    var pattern: String?
+    @Option(
+        help: ArgumentHelp(
             "Column of arrival times, by name or by number from 1; 'Date,Time' joins two (default: guessed).",
             valueName: "column"))
     var timeColumn: String?
@@ -47,10 +58,12 @@ struct TraceArguments: ParsableArguments {
 
     var options: TraceOptions {
         let successes = successValues?.split(separator: ",", omittingEmptySubsequences: false) ?? []
-        return TraceOptions(
+        var options = TraceOptions(
             unit: unit, timeColumn: timeColumn, nodeColumn: nodeColumn, sequenceColumn: sequenceColumn,
             statusColumn: statusColumn, successValues: successes.map { String($0) }, timeFormat: timeFormat,
-            zone: timezone)
+            zone: timezone, pattern: pattern)
+        options.command = (["phi"] + CommandLine.arguments.dropFirst().map(\.quotedForShell)).joined(separator: " ")
+        return options
     }
 
     /// The files of a command line.

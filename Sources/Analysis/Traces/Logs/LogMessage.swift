@@ -5,30 +5,21 @@
 struct LogMessage {
     /// Empty if lines have no time of their own, and only pairs.
     private var columns: [String] = []
-    /// Whether each connection has a new port, so that only addresses repeat.
-    private var dropsPorts = false
-    /// Whether the log has what was sent to peers beside what was received from them, as that of a broker does.
-    private var isExchange = false
+    /// Whether each line is a topic and its payload, as a subscriber of MQTT prints it. Payloads have no kinds.
+    private(set) var hasTopics = false
 
-    private static let maxWords = 15
+    static let maxWords = 24
     private static let keys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID", "SEQ"]
 
     init() {}
 
     /// - Parameter messages: The first ones of a file.
     init(after messages: [[UInt8]]) {
-        let words = messages.map { $0.split { $0.isOne(of: " \t;") } }
-        let hasTopics = words.allSatisfy {
-            $0.first?.contains(UInt8(ascii: "/")) == true && $0.first?.contains(0x3A) == false
+        hasTopics = messages.allSatisfy { message in
+            let first = message.prefix { !$0.isPadding }
+            return first.contains(UInt8(ascii: "/")) && !first.contains { $0.isOne(of: ":[]()") }
         }
-        let count = min(words.map(\.count).max() ?? 0, Self.maxWords)
-        columns = ["time"] + (0..<count).map { $0 == 0 && hasTopics ? "topic" : "\($0 + 2)" }
-        let sockets = words.joined().filter { $0.withUnsafeBytes { Self.address(of: Self.bare($0)) != nil } }
-        dropsPorts = Set(sockets).count * 3 > sockets.count
-        func peers(_ direction: Direction) -> Set<[UInt8]> {
-            Set(messages.compactMap { $0.withUnsafeBytes { direction.peer(in: $0).map(Array.init) } })
-        }
-        isExchange = !peers(.received).isDisjoint(with: peers(.sent))
+        columns = ["time", hasTopics ? "topic" : "2"] + (3...Self.maxWords + 1).map(String.init)
     }
 
     /// Before a line is read.
@@ -39,20 +30,9 @@ struct LogMessage {
             fields.words = 1..<columns.count
         }
         fields.addColumn("result")
-        if isExchange, let column = fields.addColumn("from") { fields.assign(.node, to: column) }
     }
 
-    /// - Returns: False if it is no arrival.
-    func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) -> Bool {
-        if isExchange {
-            guard let peer = Direction.received.peer(in: message) else { return false }
-            fields[columns.count + 1] = dropsPorts ? Self.address(of: peer) ?? peer : peer
-        }
-        divide(message, isFailure: isFailure, into: fields)
-        return true
-    }
-
-    private func divide(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
+    func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
         var (text, position, isFailure) = (LineScanner(message), 0, isFailure)
         var before = UnsafeRawBufferPointer.empty
         defer { fields[columns.count] = (isFailure ? "failed" : "ok" as StaticString).bytes }
@@ -77,14 +57,13 @@ struct LogMessage {
                 continue
             }
             let written = text.parse(upTo: " \t;")
-            var word = Self.bare(written)
+            let word = Self.bare(written)
             defer { before = word }
             if position <= 4, let level = LogLevel(word, ignoringCase: written.last?.isOne(of: ":]>") == true) {
                 if level == .error { isFailure = true }
                 continue
             }
             if StatusWords.reportsFailure(word, after: before, followedBy: text.rest) { isFailure = true }
-            if dropsPorts { word = Self.address(of: word) ?? word }
             if position < columns.count { fields[position] = word }
             if before.isAny(of: Self.keys), word.contains(where: \.isDecimalDigit),
                 let column = fields.column(named: before)
@@ -114,34 +93,6 @@ struct LogMessage {
         let bare = text.stripped(of: "[]()<>\"'|")
         return bare.spells("-") ? .empty : bare
     }
-
-    /// The address of `192.0.2.1:5000`, or of tcpdump's `192.0.2.1.5000`.
-    private static func address(of socket: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        var text = LineScanner(socket)
-        for _ in 0..<3 { guard !text.parseDigits().isEmpty, text.skip(".") else { return nil } }
-        guard !text.parseDigits().isEmpty else { return nil }
-        let address = socket.part(..<(socket.count - text.rest.count))
-        return (text.skip(":") || text.skip(".")) && wholeNumber(text.rest) != nil ? address : nil
-    }
-}
-
-/// The words of a message such as `Received PINGREQ from unit-1`.
-private struct Direction {
-    static let received = Direction(
-        verbs: ["RECEIVED", "RECEIVING", "RECEIVE", "RECV", "GOT", "RX"], preposition: "FROM")
-    static let sent = Direction(verbs: ["SENDING", "SENT", "SEND", "TX"], preposition: "TO")
-
-    let verbs: [StaticString]
-    let preposition: StaticString
-
-    func peer(in message: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        var (text, hasVerb) = (LineScanner(message), false)
-        while let word = text.parseWord().map(LogMessage.bare) {
-            if hasVerb, word.isIgnoringCase(preposition) { return text.parseWord().map(LogMessage.bare) }
-            hasVerb = hasVerb || word.isAny(of: verbs)
-        }
-        return nil
-    }
 }
 
 enum LogLevel {
@@ -156,6 +107,17 @@ enum LogLevel {
         guard ignoringCase || word.last.map({ $0 <= UInt8(ascii: "Z") }) == true else { return nil }
         guard word.isAny(of: Self.errors) || word.isAny(of: Self.others) else { return nil }
         self = word.isAny(of: Self.errors) ? .error : .ordinary
+    }
+
+    init?(amongFirstWordsOf text: UnsafeRawBufferPointer) {
+        var words = LineScanner(text)
+        for _ in 0..<4 {
+            words.skip(anyOf: " \t|:-[]")
+            guard let level = LogLevel(words.parse(upTo: " \t|:-[]")) else { continue }
+            self = level
+            return
+        }
+        return nil
     }
 
     /// Removes the level with which a text begins, if it does.

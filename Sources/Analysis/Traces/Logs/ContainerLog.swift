@@ -7,7 +7,9 @@ struct ContainerLog: LineFormat {
     private let wrapper = RecordFields()
     private var message = LogMessage()
 
-    var description: FormatDescription { FormatDescription(key: "log", title: "log of Docker", hasFields: true) }
+    var description: FormatDescription {
+        FormatDescription(key: "log", title: "log of Docker", hasFields: true, mayHaveKinds: !message.hasTopics)
+    }
 
     init?(head: TraceHead, options: TraceOptions) {
         for name: StaticString in ["time", "log", "stream"] { _ = wrapper.column(named: name.bytes) }
@@ -23,7 +25,9 @@ struct ContainerLog: LineFormat {
         message.begin(fields)
         guard unwrap(line.bytes) else { return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable) }
         fields[0] = wrapper[0]
-        return message.read(wrapper[1], isFailure: false, into: fields) ? .fields : .dropped(.otherKind)
+        fields.line = wrapper[1]
+        message.read(wrapper[1], isFailure: false, into: fields)
+        return .fields
     }
 
     private func unwrap(_ line: UnsafeRawBufferPointer) -> Bool {

@@ -1,0 +1,68 @@
+/// Which lines of a file count, and what their columns mean. Each of the two choices reads the file once.
+struct ReadingPlan {
+    /// Nil if the format has no columns, or the file no rows.
+    var columns: TableColumns?
+    private let format: RecognizedFormat
+    private var selection: LineSelection?
+    /// What the choice of lines adds to the summary.
+    private var messages: TraceSummary.Messages?
+    private var warnings: [String] = []
+    private var doubts: [String] = []
+
+    init(_ format: RecognizedFormat, of bytes: ByteReader, options: TraceOptions) throws(TraceError) {
+        self.format = format
+        let description = format.description
+        func refusal(_ reason: String) -> TraceError { TraceError(file: bytes.file, reason: reason) }
+        if let text = options.pattern {
+            do { selection = .pattern(try TracePattern(text)) } catch { throw refusal("invalid --pattern: \(error)") }
+        }
+        guard description.hasFields else {
+            guard let option = options.columnOption, options.namedColumn != nil || !options.successValues.isEmpty else {
+                return
+            }
+            throw refusal("\(description.title) has no columns to choose: leave out \(option)")
+        }
+        // With these options, the user says which lines are heartbeats.
+        if description.mayHaveKinds, selection == nil, options.statusColumn == nil, options.successValues.isEmpty {
+            try chooseLines(of: bytes, options)
+        }
+        try bytes.rewind()
+        var records = records(of: bytes)
+        let sample = try TableSample(&records)
+        guard sample.count > 0 else {
+            guard let pattern = options.pattern else { return }
+            throw refusal(
+                "no line with a time matches --pattern \(quoted(pattern)): the file was read as \(description.title)")
+        }
+        let isLog = description.mayHaveKinds && !(sample.fields.words.isEmpty && sample.fields.sentences.isEmpty)
+        do { columns = try TableColumns(sample, options: options, isLog: isLog) } catch { throw refusal(error.reason) }
+    }
+
+    /// - Parameter bytes: At the start of the file.
+    func records(of bytes: ByteReader) -> any RecordSource {
+        let all = format.records(of: bytes)
+        return selection.map { SelectedRecords(all, $0) } ?? all
+    }
+
+    func finish(_ summary: inout TraceSummary) {
+        summary.messages = messages
+        summary.doubts += doubts
+        summary.remarks += warnings
+        columns?.finish(&summary)
+    }
+
+    private mutating func chooseLines(of bytes: ByteReader, _ options: TraceOptions) throws(TraceError) {
+        try bytes.rewind()
+        var records = format.records(of: bytes)
+        guard let log = try LogSample(&records, options: options) else { return }
+        do {
+            let choice = try HeartbeatChoice(log, options: options)
+            selection = choice.selection
+            messages = choice.report
+            warnings = choice.warnings
+            doubts = choice.doubts
+        } catch {
+            throw TraceError(file: bytes.file, reason: error.reason)
+        }
+    }
+}

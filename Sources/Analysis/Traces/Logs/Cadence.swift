@@ -1,0 +1,72 @@
+import PhiBasics
+
+/// How many lines come at a steady pace, if they are divided among nodes in a certain way.
+///
+/// A gap is steady if it is within a quarter of its node's median gap, or of the gap before it. So outages and a change of pace
+/// cost only a few gaps. Of lines that come at random, fewer than a third are steady.
+struct Cadence {
+    struct Node {
+        /// In ascending order, in seconds.
+        let times: [Double]
+        /// The median gap in seconds; 0 if there is none.
+        let interval: Double
+        /// The gaps without the median one, which is steady by definition.
+        let trials: Int
+        let steady: Int
+
+        init(_ times: [Double]) {
+            let gaps = zip(times.dropFirst(), times).map(-)
+            let interval = gaps.middleValue ?? 0
+            func isNear(_ gap: Double, _ other: Double) -> Bool { gap > 0 && abs(gap - other) <= other / 4 }
+            let near = zip(gaps, [0] + gaps).count { gap, before in isNear(gap, interval) || isNear(gap, before) }
+            self.times = times
+            self.interval = interval
+            trials = max(0, gaps.count - 1)
+            steady = max(0, near - 1)
+        }
+
+        /// The seconds to the nearest line before this time, and to the nearest one from it on. Infinite if there is none.
+        func distances(from time: Double) -> (before: Double, after: Double) {
+            let next = times.partitioningIndex { $0 >= time }
+            return (next > 0 ? time - times[next - 1] : .infinity, next < times.count ? times[next] - time : .infinity)
+        }
+    }
+
+    /// By their codes in the column that names them.
+    let nodes: [Int: Node]
+    /// How often a line has another node than the line before it.
+    private let turns: Int
+
+    /// - Parameter rows: In order of time.
+    init(_ rows: [TimedRow], node: (Int) -> Int? = { _ in 0 }) {
+        var times: [Int: [Double]] = [:]
+        for row in rows {
+            if let node = node(row.index) { times[node, default: []].append(row.time.seconds) }
+        }
+        nodes = times.mapValues(Node.init)
+        turns = zip(rows, rows.dropFirst()).count { node($0.index) != node($1.index) }
+    }
+
+    /// The share of the gaps that are steady.
+    var steadiness: Double { Double(nodes.values.total(\.steady)) / Double(max(1, nodes.values.total(\.trials))) }
+    var isRegular: Bool { Self.isRegular(Array(nodes.values)) }
+    var regularNodes: Int { nodes.values.count { Self.isRegular([$0]) } }
+    /// That of the median node, in seconds.
+    var interval: Double { nodes.values.filter { $0.times.count > 1 }.map(\.interval).middleValue ?? 0 }
+
+    /// Whether the nodes besides the busiest one are regular too, and send while others do. The states of one node follow each other.
+    var hasConcurrentNodes: Bool {
+        let others = nodes.values.sorted { ($0.trials, $0.steady) > ($1.trials, $1.steady) }.dropFirst()
+        return Self.isRegular(Array(others)) && turns * 2 >= others.total(\.times.count)
+    }
+
+    /// The square root is a margin of two standard deviations, so that a few lines are not regular by chance.
+    private static func isRegular(_ nodes: [Node]) -> Bool {
+        let trials = Double(nodes.total(\.trials))
+        return trials > 0 && Double(nodes.total(\.steady)) >= 0.55 * trials + trials.squareRoot()
+    }
+}
+
+extension Sequence {
+    fileprivate func total(_ part: (Element) -> Int) -> Int { reduce(0) { $0 + part($1) } }
+}

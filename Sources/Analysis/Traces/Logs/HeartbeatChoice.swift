@@ -1,0 +1,130 @@
+import PhiBasics
+
+/// Decides which lines of a log are its heartbeats, or that the user must say so.
+struct HeartbeatChoice {
+    /// Nil if all lines count.
+    private(set) var selection: LineSelection?
+    /// Nil unless some kind was left out.
+    private(set) var report: TraceSummary.Messages?
+    private(set) var warnings: [String] = []
+    private(set) var doubts: [String] = []
+
+    private let log: LogSample
+    private let kinds: [MessageKind]
+    /// The wordings that report no failure.
+    private let ordinary: [Int]
+
+    /// A regular kind wins over the others if it has so many times their lines.
+    private static let lead = 4
+    private static let maxListed = 8
+
+    /// - Throws: The candidates, each with its command.
+    init(_ log: LogSample, options: TraceOptions) throws(MalformedLine) {
+        self.log = log
+        ordinary = log.entries.indices.filter { !log.entries[$0].reportsFailure }
+        kinds = MessageKinds(log).all
+        guard let largest = kinds.first else { return }
+        if log.entries.count == LogSample.maxWordings {
+            warnings.append(
+                "the log has more than \(LogSample.maxWordings) different messages, and the later ones were not examined: "
+                    + "select the lines with --pattern")
+        }
+        let clear = clearKind
+        if log.exchange.hasMorePeers(than: clear?.cadence.nodes.count ?? 0, amongLines: log.lines) {
+            selection = .received
+            report = .init(heartbeat: "received * from *")
+        } else if let whole = wholeLog(ratherThan: clear) {
+            choose(whole)
+        } else if let clear {
+            choose(clear)
+        } else if largest.count < 3 || options.namedColumn != nil {
+            doubts.append(
+                "the log has several kinds of message, and all were read as heartbeats: select one kind with --pattern")
+        } else {
+            throw MalformedLine(question(command: options.command))
+        }
+    }
+
+    /// The kind that is frequent and regular as no other is. If some kinds speak of heartbeats, only these compete.
+    private var clearKind: MessageKind? {
+        let regular = kinds.filter(\.cadence.isRegular)
+        let telling = regular.filter(\.template.speaksOfHeartbeats)
+        let rivals = telling.isEmpty ? regular : telling
+        guard let largest = rivals.first else { return onlyKind }
+        let equals = rivals.filter(largest.accompanies)
+        let others = rivals.filter { !largest.accompanies($0) }
+        guard others.allSatisfy({ $0.count * Self.lead <= largest.count }) else { return nil }
+        let isOutdone = kinds.contains {
+            !$0.cadence.isRegular && $0.template.speaksOfHeartbeats
+                && $0.count * (telling.isEmpty ? 20 : 1) > largest.count
+        }
+        // A loop at the start of a program is regular too, and so is a rare chore.
+        let isFrequent = largest.extent.count * 3 >= log.lines && largest.count * 50 >= log.lines
+        guard !isOutdone, isFrequent || !telling.isEmpty else { return nil }
+        return equals.max { $0.cadence.nodes.count < $1.cadence.nodes.count }
+    }
+
+    /// The kind that nearly all lines have, however irregular it is.
+    private var onlyKind: MessageKind? {
+        let hasRival = kinds.dropFirst().contains { $0.template.speaksOfHeartbeats && $0.count > 2 }
+        return kinds[0].count * 10 >= log.count(of: ordinary) * 9 && !hasRival ? kinds[0] : nil
+    }
+
+    /// All lines, if only their text varies: they keep a pace that no kind has, or each stated node has a text of its own.
+    private func wholeLog(ratherThan clear: MessageKind?) -> MessageKind? {
+        guard clear?.wordings.count != ordinary.count else { return nil }
+        let whole = MessageKind(ordinary, in: log)
+        guard whole.cadence.isRegular, whole.cadence.steadiness >= 0.9 else { return nil }
+        let regular = kinds.filter(\.cadence.isRegular)
+        let areNodesStated = whole.node.cells?.name.node == .plain && clear?.template.speaksOfHeartbeats != true
+        let hasMoreNodes = regular.allSatisfy { $0.cadence.nodes.count < whole.cadence.regularNodes }
+        return regular.isEmpty || areNodesStated && hasMoreNodes ? whole : nil
+    }
+
+    private mutating func choose(_ kind: MessageKind) {
+        if kind.wordings.count < log.entries.count {
+            selection = .wordings(Set(kind.wordings.map { log.entries[$0].key }))
+        }
+        doubtIrregular(kind)
+        guard kind.wordings.count < ordinary.count else { return }
+        let others = kinds.filter { $0.wordings != kind.wordings }
+        let shown = (others.filter(\.cadence.isRegular) + others.filter { !$0.cadence.isRegular }).prefix(3)
+        report = .init(
+            heartbeat: kind.template.text, leftOut: shown.map { .init(message: $0.template.text, lines: $0.count) })
+        guard kind.cadence.isRegular else { return }
+        let grid = BeatGrid(of: kind, in: log)
+        let substitute = others.first { $0.count > 2 && grid.fits($0.wordings, areOwn: false) }
+        guard let substitute else { return }
+        warnings.append(
+            "\(substitute.count) lines like \(quoted(substitute.template.text)) come in place of heartbeats, and were left out: "
+                + "if they show that the node is alive, select both kinds with --pattern 'A|B'")
+    }
+
+    private mutating func doubtIrregular(_ kind: MessageKind) {
+        guard !kind.cadence.isRegular else { return }
+        let times = kind.cadence.nodes.values.map(\.times)
+        let gaps = times.flatMap { zip($0.dropFirst(), $0).map(-) }.sorted()
+        let advice = "if only some of these lines are heartbeats, select them with --pattern"
+        if gaps.count >= 20, gaps[gaps.count * 2 / 5] * 100 < gaps[gaps.count * 19 / 20] {
+            doubts.append(
+                "the lines like \(quoted(kind.template.text)) come in bursts, with an interval near zero: \(advice)")
+        } else if kinds.count > 1 || kind.wordings.count > kind.cadence.nodes.count {
+            warnings.append(
+                "no kind of message is regular, so those like \(quoted(kind.template.text)) were read: \(advice)")
+        }
+    }
+
+    private func question(command: String) -> String {
+        func rank(_ kind: MessageKind) -> Int {
+            (kind.template.speaksOfHeartbeats ? 2 : 0) + (kind.cadence.isRegular ? 1 : 0)
+        }
+        let listed = kinds.filter { $0.count > 2 }.sorted { rank($0) > rank($1) }.prefix(Self.maxListed)
+        let choices = listed.map { kind in
+            let pattern = SuggestedPattern(for: kind, in: log).text.quotedForShell
+            return "\n  \(quoted(kind.template.text, limit: 120)): \(kind.figures)\n    \(command) --pattern \(pattern)"
+        }
+        return
+            "the log has several kinds of message, and none is clearly the heartbeat. Select the lines with one of these commands:"
+            + choices.joined()
+    }
+}

@@ -1,0 +1,139 @@
+/// The wordings of a log, each with its number of lines, and with its first lines as a sample.
+struct LogSample {
+    struct Entry {
+        let key: [UInt8]
+        let wording: Wording
+        /// The first line.
+        let example: [UInt8]
+        /// The positions of the first and the last line among all lines with a time.
+        var extent: ClosedRange<Int>
+        var count = 0
+        var reportsFailure: Bool
+        /// Indices into `table`.
+        var rows: [Int] = []
+    }
+
+    /// In the order of their first lines.
+    private(set) var entries: [Entry] = []
+    private(set) var lines = 0
+    private(set) var exchange = Exchange()
+    let table: TableSample
+    /// For each row of `table`, in nanoseconds.
+    private(set) var times: [Int64?] = []
+    /// The columns that have times.
+    private(set) var timeColumns: Set<Int> = []
+
+    static let maxWordings = 50_000
+    private static let maxRowsOfWording = 20_000
+    /// Beyond this size, only rare wordings get further rows, and beyond twice this size only new wordings.
+    private static let maxBytes = 32 << 20
+    private static let rowsOfRareWording = 200
+
+    /// Reads the records to their end.
+    ///
+    /// - Returns: Nil if they are data, and no messages.
+    init?(_ records: inout some RecordSource, options: TraceOptions) throws(TraceError) {
+        let fields = records.fields
+        var reader = WordingReader()
+        var indices: [[UInt8]: Int] = [:]
+        var rows: [TableSample.Row] = []
+        var size = 0
+        var messages = 0
+        while let record = try records.next() {
+            guard case .fields = record else { continue }
+            lines += 1
+            if reader.read(fields) { messages += 1 }
+            if lines == Self.maxRowsOfWording, messages == 0 { return nil }
+            exchange.note(fields)
+            let index = indices[reader.bytes] ?? entries.count
+            if index == entries.count {
+                guard index < Self.maxWordings else { continue }
+                indices[reader.bytes] = index
+                entries.append(Entry(reader.bytes, fields, at: lines))
+            }
+            entries[index].add(fields, at: lines)
+            guard entries[index].count <= Self.maxRows(atSize: size) else { continue }
+            let row = TableSample.Row(fields)
+            entries[index].rows.append(rows.count)
+            rows.append(row)
+            size += row.size
+        }
+        guard messages * 2 > lines else { return nil }
+        table = TableSample(rows, of: fields)
+        // The choice of columns explains why times cannot be read.
+        let thinned = table.subset(Array(stride(from: 0, to: rows.count, by: rows.count / 2000 + 1)))
+        guard let time = try? TimeChoice(thinned, options: options) else { return nil }
+        times = time.arrival.times(in: table)
+        timeColumns = time.taken
+    }
+
+    private static func maxRows(atSize size: Int) -> Int {
+        if size < maxBytes { return maxRowsOfWording }
+        return size < 2 * maxBytes ? rowsOfRareWording : 1
+    }
+
+    func count(of wordings: [Int]) -> Int { wordings.reduce(0) { $0 + entries[$1].count } }
+
+    /// The last row up to which the sample has all lines of these wordings.
+    func horizon(of wordings: [Int]) -> Int {
+        wordings.map { entries[$0] }.filter { $0.rows.count < $0.count }.compactMap(\.rows.last).min() ?? table.count
+    }
+
+    /// The rows of these wordings up to their horizon, in the order of the file.
+    func rows(of wordings: [Int]) -> [Int] {
+        let horizon = horizon(of: wordings)
+        return wordings.flatMap { entries[$0].rows.prefix { $0 <= horizon } }.sorted()
+    }
+
+    /// The sets of wordings that are equal but for the word at one position.
+    ///
+    /// - Parameter mayVary: Whether a word may be that one.
+    func neighbours(among wordings: [Int], where mayVary: (String) -> Bool = { _ in true }) -> [[Int]] {
+        var sets: [Wording: [Int]] = [:]
+        for index in wordings {
+            let wording = entries[index].wording
+            for (position, word) in wording.words.enumerated().prefix(2 * LogMessage.maxWords) where mayVary(word) {
+                var rest = wording
+                rest.words[position] = ""
+                sets[rest, default: []].append(index)
+            }
+        }
+        return sets.values.filter { $0.count > 1 }.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+
+    /// Divides the wordings into the sets that chains of neighbours connect.
+    func families(of wordings: [Int], joining neighbours: [[Int]]) -> [[Int]] {
+        var parents = Array(entries.indices)
+        func root(_ index: Int) -> Int {
+            var index = index
+            while parents[index] != index {
+                parents[index] = parents[parents[index]]
+                index = parents[index]
+            }
+            return index
+        }
+        for set in neighbours {
+            let first = root(set[0])
+            for index in set {
+                let other = root(index)
+                parents[other] = first
+            }
+        }
+        return Dictionary(grouping: wordings, by: root).values.sorted { $0[0] < $1[0] }
+    }
+}
+
+extension LogSample.Entry {
+    fileprivate init(_ key: [UInt8], _ fields: RecordFields, at position: Int) {
+        let wording = Wording(key)
+        self.init(
+            key: key, wording: wording, example: Array(fields.line.prefix(2048)), extent: position...position,
+            reportsFailure: fields.words.isEmpty ? wording.reportsFailure : true)
+    }
+
+    fileprivate mutating func add(_ fields: RecordFields, at position: Int) {
+        count += 1
+        extent = extent.lowerBound...position
+        if !fields.words.isEmpty, !fields.reportsFailure { reportsFailure = false }
+    }
+}

@@ -1,0 +1,45 @@
+import PhiBasics
+
+/// The lines of a log that one statement of its program has written.
+struct MessageKind {
+    /// Indices into the entries of the `LogSample`.
+    let wordings: [Int]
+    let count: Int
+    let node: NodeWord
+    /// The most frequent wording, with wildcards for the words that the others lack.
+    let template: Wording
+    /// The positions of its first and its last line in the log.
+    let extent: ClosedRange<Int>
+
+    var cadence: Cadence { node.cadence }
+
+    /// - Parameter wordings: At least one.
+    init(_ wordings: [Int], in log: LogSample) {
+        let rows = log.rows(of: wordings)
+        let entries = wordings.map { log.entries[$0] }
+        let usual = entries.max { $0.count < $1.count } ?? entries[0]
+        self.wordings = wordings
+        count = log.count(of: wordings)
+        node = NodeWord(log.table.subset(rows), times: rows.map { log.times[$0] }, apartFrom: log.timeColumns)
+        template = usual.wording.masking { _, word in !entries.allSatisfy { $0.wording.words.contains(word) } }
+        extent = entries.map(\.extent).reduce(usual.extent) {
+            min($0.lowerBound, $1.lowerBound)...max($0.upperBound, $1.upperBound)
+        }
+    }
+
+    /// Such as `300 lines of 3 nodes, every 10 s`.
+    var figures: String {
+        let nodes = cadence.nodes.count > 1 ? " of \(cadence.nodes.count) nodes" : ""
+        let interval = cadence.interval.formattedDuration
+        return counted(count, "line") + nodes
+            + (cadence.isRegular ? ", every \(interval)" : ", irregular (median gap \(interval))")
+    }
+
+    /// Whether the program writes both kinds for each heartbeat, so that either gives the same result.
+    func accompanies(_ other: MessageKind) -> Bool {
+        guard abs(count - other.count) <= cadence.nodes.count else { return false }
+        let theirs = Cadence.Node(other.cadence.nodes.values.flatMap(\.times).sorted())
+        let distances = cadence.nodes.values.flatMap(\.times).map(theirs.distances).map { min($0.before, $0.after) }
+        return distances.middleValue.map { $0 <= cadence.interval / 10 } ?? false
+    }
+}

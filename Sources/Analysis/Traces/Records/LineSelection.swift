@@ -1,0 +1,107 @@
+import PhiBasics
+
+/// Which lines of a file can be heartbeats.
+enum LineSelection {
+    case pattern(TracePattern)
+    /// The keys of the entries of a `LogSample`.
+    case wordings(Set<[UInt8]>)
+    /// What the server of an `Exchange` has received.
+    case received
+}
+
+/// The value of `--pattern`: a regular expression that selects lines, and whose first group names the node.
+package struct TracePattern {
+    package struct Invalid: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    private let expression: Regex<AnyRegexOutput>
+    /// The parts of a pattern that is only words with `.*` between them. A search for these is far faster than `Regex`.
+    private let phrases: [[UInt8]]?
+
+    package init(_ text: String) throws(Invalid) {
+        do { expression = try Regex(text).matchingSemantics(.unicodeScalar) } catch {
+            throw Invalid(description: "\(error); give a regular expression such as 'heartbeat from (\\S+)'")
+        }
+        let parts = text.split(separator: ".*")
+        let isPlain = !parts.joined().contains { "\\^$.|?*+()[]{}".contains($0) }
+        phrases = isPlain ? parts.map { Array($0.utf8) } : nil
+    }
+
+    enum Match {
+        case none
+        /// The pattern has no group.
+        case line
+        case node(Substring)
+    }
+
+    func match(_ line: UnsafeRawBufferPointer) -> Match {
+        if let phrases { return line.has(inOrder: phrases) ? .line : .none }
+        guard let found = try? expression.firstMatch(in: String(decoding: line, as: UTF8.self)) else { return .none }
+        guard found.output.count > 1 else { return .line }
+        return .node(found.output.dropFirst().lazy.compactMap(\.substring).first ?? "")
+    }
+}
+
+/// Gives the records of another source, and marks those that are not selected.
+struct SelectedRecords: RecordSource {
+    let fields: RecordFields
+    private var source: any RecordSource
+    private let selection: LineSelection
+    private var wording = WordingReader()
+
+    init(_ source: any RecordSource, _ selection: LineSelection) {
+        self.source = source
+        self.selection = selection
+        fields = source.fields
+    }
+
+    var description: FormatDescription { source.description }
+    var encoding: String? { source.encoding }
+    var number: Int { source.number }
+    var mayBeTorn: Bool { source.mayBeTorn }
+    func error(_ reason: String) -> TraceError { source.error(reason) }
+
+    mutating func next() throws(TraceError) -> Record? {
+        let record = try source.next()
+        switch record {
+        case .fields?: return isSelected() ? .fields : .unselected
+        case .arrival(var arrival)?:
+            guard isSelected() else { return .dropped(.otherKind) }
+            if let column = fields.statedNodes { arrival.node = fields[column] }
+            return .arrival(arrival)
+        default: return record
+        }
+    }
+
+    private mutating func isSelected() -> Bool {
+        switch selection {
+        case .wordings(let keys):
+            wording.read(fields)
+            return keys.contains(wording.bytes)
+        case .received:
+            guard let sender = Exchange.sender(in: fields) else { return false }
+            fields.state(node: sender, inColumn: "from")
+            return true
+        case .pattern(let pattern):
+            let match = pattern.match(fields.line)
+            if case .none = match { return false }
+            if case .node(let name) = match { fields.state(node: fields.copy(name.utf8), inColumn: "pattern") }
+            return true
+        }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    func has(inOrder phrases: [[UInt8]]) -> Bool {
+        var position = 0
+        for phrase in phrases where !phrase.isEmpty {
+            repeat {
+                guard let found = firstIndex(ofByte: phrase[0], from: position) else { return false }
+                position = found + 1
+            } while !part((position - 1)...).starts(with: phrase)
+            position += phrase.count - 1
+        }
+        return true
+    }
+}
