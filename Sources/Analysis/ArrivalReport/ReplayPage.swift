@@ -6,6 +6,8 @@ import PhiHeartbeatProtocol
 /// A replay as one self-contained HTML document.
 package struct ReplayPage {
     private let answer: [String]
+    private let doubts: [(name: String, value: String)]
+    private let outages: OutageTable
     private let advice: SuggestAnswer?
     private let deaths: [(node: String, time: Double)]
     private let facts: [(name: String, value: String)]
@@ -15,14 +17,20 @@ package struct ReplayPage {
 
     private static let maxNodes = 1000
 
-    /// - Parameter facts: What the command prints.
+    /// - Parameters:
+    ///   - doubts: What may be wrong in how the file was read, and how that was. It stands before all results.
+    ///   - facts: What the command prints.
     package init(
         answer: [String] = [], advice: SuggestAnswer? = nil, deaths: [(node: String, at: Int64)] = [],
+        doubts: [(name: String, value: String)] = [], outages: [ReplayedOutage] = [], clock: ReplayClock? = nil,
         facts: [(name: String, value: String)],
         _ quality: QualityReport, _ digest: ReplayDigest
     ) {
         self.answer = answer
         self.advice = advice
+        self.doubts = doubts
+        self.outages = OutageTable(
+            outages: outages, total: quality.outages, clock: clock ?? ReplayClock(start: digest.start ?? 0))
         self.deaths = deaths.prefix(Self.maxNodes).map {
             ($0, max(0, $1.subtractingSaturated(digest.start ?? $1)).seconds)
         }
@@ -31,18 +39,23 @@ package struct ReplayPage {
     }
 
     package var html: String {
+        let reached = quality.calibration.filter { $0.expected >= 3 }
+        let calibration: Chart? = reached.contains { $0.observed > 0 } ? Chart(reached) : nil
+        let reading: Markup =
+            doubts.isEmpty ? "" : "<h4 class=\"worse\">Check how the file was read</h4>\n\(Self.table(of: doubts))"
+        let body: Markup = """
+            \(reading)<p class="answer">\(answer.joined(separator: " "))</p>
+            \(suggestions)\(outages.markup)\(Self.row(of: [gaps, phi]))\(nodes)\(mistakes)\
+            \(Markup.folded("The distribution of gaps", Self.row(of: [survival, calibration])))\(Markup.folded("All figures", Self.table(of: facts)))
+            """
+        return Markup.document(title: "Replay of a trace", body).text
+    }
+
+    private static func table(of facts: [(name: String, value: String)]) -> Markup {
         let rows = facts.map { name, value -> Markup in
             "<tr><th scope=\"row\">\(name)</th><td class=\"words\">\(value.escapingControls)</td></tr>\n"
         }
-        let reached = quality.calibration.filter { $0.expected >= 3 }
-        let calibration: Chart? = reached.contains { $0.observed > 0 } ? Chart(reached) : nil
-        let figures: Markup = "<div class=\"wide\"><table><tbody>\n\(rows)</tbody></table></div>\n"
-        let body: Markup = """
-            <p class="answer">\(answer.joined(separator: " "))</p>
-            \(suggestions)\(Self.row(of: [gaps, phi]))\(nodes)\(mistakes)\
-            \(Markup.folded("The distribution of gaps", Self.row(of: [survival, calibration])))\(Markup.folded("All figures", figures))
-            """
-        return Markup.document(title: "Replay of a trace", body).text
+        return "<div class=\"wide\"><table><tbody>\n\(rows)</tbody></table></div>\n"
     }
 
     private static func row(of charts: [Chart?]) -> Markup {
@@ -60,7 +73,8 @@ package struct ReplayPage {
 
     private var time: Axis {
         let end = max((periods.last?.time ?? 0) + digest.periodLength, 1.02 * (deaths.last?.time ?? 0))
-        return Axis(secondsFrom: 0, to: end, label: "time since the start")
+        let start = outages.clock.zone == nil ? nil : digest.start.map(outages.clock.text)
+        return Axis(secondsFrom: 0, to: end, label: "time since \(start ?? "the start")")
     }
 
     /// A death ends no gap, so it gets a stroke through the whole chart.
@@ -185,7 +199,7 @@ package struct ReplayPage {
                     + ($0.ending != nil ? " (suspected)" : $0.lost > 0 ? " (\($0.lost) lost)" : "")
             }
             return """
-                <tr><th scope="row">\(mistake.node.escapingControls)</th><td>\(digest.time(of: gap).decimals(1)) s</td>\
+                <tr><th scope="row">\(mistake.node.escapingControls)</th><td>\(outages.clock.text(gap.end))</td>\
                 <td>\(gap.seconds.formattedDuration)</td><td>\(gap.timeout?.formattedDuration ?? "-")</td>\
                 <td>\(gap.phi?.formattedToThreeDigits ?? "-")</td><td>\(Int(gap.lost))</td><td class="words">\(before.joined(separator: ", "))</td></tr>
 

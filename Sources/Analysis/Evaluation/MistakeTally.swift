@@ -12,6 +12,8 @@ package struct MistakeTally: Sendable {
     /// From the instants of the present run to those of `suspicions`, in nanoseconds.
     var clockOffset: Int64 = 0
 
+    private(set) var outages = OutageList()
+
     private var endings: SuspicionEndings
     /// Of the runs of the detector before the present one.
     private var earlier = SuspicionCounts()
@@ -22,7 +24,18 @@ package struct MistakeTally: Sendable {
     /// - Returns: What the suspicion was that the event ends.
     mutating func apply(_ event: Event, isJudged: Bool = true) -> SuspicionEnding? {
         suspicions.apply(event, level: endings.level, offset: clockOffset)
-        guard isJudged, let (start, ending) = endings.apply(event) else { return nil }
+        if case .transition(let change) = event, change.level == endings.level, change.from == .new,
+            change.to != .suspected
+        {
+            // A detector that has lost its state meets the node as a new one.
+            suspicions.apply(.closed, of: change.node, at: change.at.nanoseconds.addingSaturated(clockOffset))
+        }
+        guard isJudged else { return nil }
+        let ended = endings.apply(event)
+        if case .transition(let change) = event, change.level == endings.level {
+            outages.apply(change, ending: ended?.ending, offset: clockOffset)
+        }
+        guard let (start, ending) = ended else { return nil }
         guard ending == .mistake, case .transition(let change) = event else { return ending }
         let before = nodes[change.node]
         nodes[change.node] = ((before?.mistakes ?? 0) + 1, start)
@@ -40,10 +53,17 @@ package struct MistakeTally: Sendable {
 
     mutating func noteLong(_ silence: Silence) { endings.noteLong(silence) }
 
-    /// Goes on with another run of the detector, whose clock and levels may differ.
-    /// - Parameter end: Of the run before, on the clock of `suspicions`.
-    mutating func beginRun(_ endings: SuspicionEndings, after end: Int64 = 0) {
-        suspicions.closeAll(at: end)
+    /// Goes on with another run of the detector, whose clock and levels may differ. Suspicions last across the restart.
+    ///
+    /// - Parameters:
+    ///   - cleared: The nodes that the new run begins with, and does not suspect.
+    ///   - end: Of the run before, on the clock of `suspicions`.
+    mutating func beginRun(_ endings: SuspicionEndings, cleared: [NodeIdentity], after end: Int64) {
+        for node in cleared {
+            suspicions.apply(.closed, of: node, at: end)
+            outages.end(of: node, at: end)
+        }
+        self.endings.noteDowntime()
         (earlier, self.endings) = (counts, endings)
         nodes = nodes.mapValues { ($0.mistakes, nil) }
     }

@@ -90,7 +90,7 @@ package struct RecordingReplay<Model: ArrivalModel> {
     package var findings: ReplayFindings? {
         judged.map {
             ReplayFindings(
-                accumulator.tally.suspicions, in: period, of: $0.detector, unchanged: outageJudge?.detector, question)
+                accumulator.tally, in: period, of: $0.detector, unchanged: outageJudge?.detector, question)
         }
     }
 
@@ -108,7 +108,9 @@ package struct RecordingReplay<Model: ArrivalModel> {
         if !isContinued || judged?.detector.levels.count != detector.levels.count {
             let endings = SuspicionEndings(
                 level: level, of: detector.levels.count, longSilences: outageJudge == nil ? nil : [])
-            accumulator.tally.beginRun(endings, after: period?.upperBound ?? 0)
+            let known = detector.inspector.statuses(from: 0, limit: .max, at: header.start).page
+            let cleared = known.filter { ![.suspected, .new].contains($0.levels[level].verdict) }.compactMap(\.identity)
+            accumulator.tally.beginRun(endings, cleared: cleared, after: period?.upperBound ?? 0)
         }
         let applied: (PolicyTable) -> PolicyTable = question.applied
         judged = ReplayedDetector(

@@ -67,6 +67,7 @@ package struct ReplayFindings {
     package let costs: PolicyCosts
     package internal(set) var worstNodes: [(node: String, suspicions: Int)]
     package internal(set) var deaths: [Death]
+    package internal(set) var outages: [ReplayedOutage]
     /// About the policy on trial.
     package let warnings: [String]
     package let start: Int64  // ns
@@ -76,9 +77,12 @@ package struct ReplayFindings {
 
     /// - Parameter unchanged: A detector that has had the same inputs without the policy on trial.
     init<Model>(
-        _ log: SuspicionLog, in period: ClosedRange<Int64>?, of detector: Detector<Model>, unchanged: Detector<Model>?,
+        _ tally: MistakeTally, in period: ClosedRange<Int64>?, of detector: Detector<Model>,
+        unchanged: Detector<Model>?,
         _ question: ReplayQuestion
     ) {
+        let log = tally.suspicions
+        outages = tally.outages.all
         let period = period ?? 0...0
         let past = FleetPast(
             log, from: period.lowerBound, to: period.upperBound, alertDelay: SuspicionLog.usualAlertDelay)

@@ -114,6 +114,9 @@ package struct SuspicionEndings: Sendable {
         counts.outages += 1
     }
 
+    /// Makes all present suspicions outages: while the detector is down, nothing can show that a node was only late.
+    mutating func noteDowntime() { for node in Array(open.keys) { noteOutage(of: node) } }
+
     private mutating func begin(_ change: Transition) {
         let cause = change.evidence.cause ?? .timeout
         guard cause != .restored else { return }

@@ -246,11 +246,14 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     package var findings: ReplayFindings {
         var findings = ReplayFindings(
-            tally.suspicions, in: period, of: detector, unchanged: outageJudge?.detector, question)
+            tally, in: period, of: detector, unchanged: outageJudge?.detector, question)
         let inTrace = Dictionary(zip(identities.map(\.description), names)) { first, _ in first }
         findings.worstNodes = findings.worstNodes.map { (inTrace[$0.node] ?? $0.node, $0.suspicions) }
         for (index, death) in findings.deaths.enumerated() {
             findings.deaths[index].node = inTrace[death.node] ?? death.node
+        }
+        for (index, outage) in findings.outages.enumerated() {
+            findings.outages[index].node = inTrace[outage.node] ?? outage.node
         }
         return findings
     }

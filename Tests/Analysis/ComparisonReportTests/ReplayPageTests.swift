@@ -56,4 +56,13 @@ import Testing
         #expect(
             !replay(heartbeats: heartbeats).html.contains("month"))
     }
+
+    @Test(arguments: [(1_742_216_707, "2025-03-17 13:06:07"), (500, "60.0 s")] as [(Int64, String)])
+    func `shows doubts and outages unfolded`(start: Int64, lastHeard: String) {
+        let page = ReplayPage(
+            doubts: [("doubt", "rows <dropped>")], outages: [.init(node: "vpn", lastHeard: .seconds(start + 60))],
+            clock: ReplayClock(start: .seconds(start)), facts: [], QualityRecorder().report(), ReplayDigest())
+        let unfolded = page.html.split(separator: "<details>")[0]
+        #expect(unfolded.contains("rows &lt;dropped&gt;") && unfolded.contains("<td>\(lastHeard)</td>"))
+    }
 }

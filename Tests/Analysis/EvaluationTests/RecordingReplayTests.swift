@@ -220,6 +220,45 @@ import Testing
         #expect(report.losses == 0 && report.samples == Int(sequence))
     }
 
+    @Test(arguments: [true, false], [true, false])
+    func `keeps a death across a restart of the detector`(keepsState: Bool, returns: Bool) throws {
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let fresh = Self.detector(NormalModel.Parameters(), try Self.policies(), NormalModel.self)
+        let service = Service(folder: folder, choice: DetectorSpec(NormalModel.Parameters()))
+        var detector = fresh
+        var writer = try RecordingWriter(
+            folder: folder, limits: .init(), service.beginning(fresh, at: Instant(nanoseconds: 0)))
+        var events: [Event] = []
+        for second in 0..<90 as Range<Int64> {
+            let now = Instant(nanoseconds: .seconds(second))
+            if second == 40 {
+                if !keepsState { detector = fresh }
+                try writer.begin(service.beginning(detector, at: now))
+            }
+            var inputs = [DetectorInput.advance(to: now)]
+            for node in 0..<(second < 30 || returns && second >= 60 ? 2 : 1) {
+                let key = NodeKey(rawValue: UInt64(node))
+                inputs.append(.announcement(try NodeIdentity(group: "db", name: "\(node)"), key, at: now))
+                inputs.append(.heartbeats([Heartbeat(key: key, sequence: UInt32(second))], at: now))
+            }
+            var buffer = RecordBuffer()
+            for input in inputs {
+                buffer.append(input)
+                detector.apply(input, into: &events)
+            }
+            if !(37..<40).contains(second) { try writer.write(buffer) }
+        }
+        var replay = RecordingReplay<NormalModel>(of: service.choice.description, model: .init())
+        try replay.run(RecordingReader([folder]), onDamage: { _ in }, onStep: { _ in })
+        let findings = try #require(replay.findings)
+        #expect(findings.deaths.map(\.node) == (returns ? [] : ["db/1"]))
+        #expect(findings.costs.alerts == 1)
+        #expect(
+            findings.outages == [
+                ReplayedOutage(node: "db/1", lastHeard: .seconds(29), end: returns ? .seconds(60) : nil)
+            ])
+    }
+
     @Test func `continues after a damaged file`() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: "normal")

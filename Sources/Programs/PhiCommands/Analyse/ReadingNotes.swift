@@ -24,7 +24,7 @@ final class ReadingNotes: Sendable {
     var lines: [String] {
         summaries.map { summary in
             let facts = summary.facts.map { $0.name == "rows" ? "rows: \($0.value)" : $0.value }
-            return "Read \(summary.file): " + facts.joined(separator: "; ")
+            return "Read \(summary.file): " + facts.joined(separator: "; ") + (summary.choice.map { ". \($0)" } ?? "")
         }
     }
 

@@ -29,6 +29,7 @@ struct ReplayCommand: ParsableCommand {
             Examples:
             phi replay day.csv.gz --policy mistakes=1/10000hb --deadlines deadlines.csv
             phi replay day.csv.gz --threshold 4
+            phi replay app.log --pattern 'heartbeat from ([^ ]+)'
             phi replay recordings --suggest
             phi replay recordings --policy after=7s --group edge
             phi replay recordings --detector akka
@@ -86,7 +87,7 @@ struct ReplayCommand: ParsableCommand {
     @Option(
         name: [.long, .customLong("html")],
         help: ArgumentHelp(
-            "Also write a self-contained HTML page with charts and the false suspicions to this file.",
+            "Also write a self-contained HTML page with charts, the outages, and the false suspicions to this file.",
             valueName: "file"))
     var report: String?
     @Flag(help: "Print one JSON object.")

@@ -128,13 +128,19 @@ struct ReplayReport: Encodable {
 
     /// What was read, what happened in it, and what a crash would have cost.
     var answer: [String] {
+        if let doubt = inputs.lazy.flatMap(\.doubts).first {
+            return [
+                "Phi may have misread this file, so do not rely on the figures below.", "The reason is that \(doubt).",
+            ]
+        }
         let read =
             "Phi replayed \(counted(quality.samples, "heartbeat")) of \(counted(quality.nodes, "node")) over \(findings.seconds.formattedDuration)."
         let crash = quality.medianTimeout.map {
             "The mean timeout\(quality.nodes > 1 ? " of the median node" : "") was \($0.formattedDuration), so Phi would suspect a crashed node about that long after its last heartbeat."
         }
         let sentences = [
-            read, suspicions, namesOfDead(restarted: false), namesOfDead(restarted: true), worstNodes, limitOfAlerts,
+            read, inputs.first?.choice, suspicions, namesOfDead(restarted: false), namesOfDead(restarted: true),
+            worstNodes, limitOfAlerts,
             crash,
         ]
         return sentences.compactMap(\.self) + findings.warnings.map { "Warning: \($0.escapingControls)." }
@@ -171,7 +177,21 @@ struct ReplayReport: Encodable {
         return "It suspected these nodes most often: \(worst.joined(separator: ", "))."
     }
 
-    var table: [String] { rows(forScripts: !Console.isTerminal).map { "\($0.name.padded(to: 18))\($0.value)" } }
+    /// The warnings about the trace, and how it was read. Empty without warnings.
+    var doubts: [(name: String, value: String)] {
+        inputs.filter { !$0.warnings.isEmpty }.flatMap { $0.warnings.map { (name: "doubt", value: $0) } + $0.facts }
+    }
+
+    /// What the command prints.
+    var lines: [String] {
+        guard let advice else { return answer + [""] + Self.table(of: rows(forScripts: !Console.isTerminal)) }
+        let reading = doubts.isEmpty ? [] : Self.table(of: doubts) + [""]
+        return reading + answer + [""] + advice.lines(from: "heartbeats")
+    }
+
+    private static func table(of rows: [(name: String, value: String)]) -> [String] {
+        rows.map { "\($0.name.padded(to: 18))\($0.value)" }
+    }
 
     var rows: [(name: String, value: String)] { rows(forScripts: false) }
 

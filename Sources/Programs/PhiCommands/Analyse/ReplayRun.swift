@@ -105,10 +105,13 @@ struct ReplayRun: ModelVisitor {
         try output.finish(
             page: ReplayPage(
                 answer: report.answer, advice: report.advice,
-                deaths: report.findings.deaths.map { ($0.node, $0.suspectedAt) }, facts: report.rows, report.quality,
+                deaths: report.findings.deaths.map { ($0.node, $0.suspectedAt) }, doubts: report.doubts,
+                outages: report.findings.outages,
+                clock: ReplayClock(start: report.findings.start, zone: command.reading.timezone ?? .utc),
+                facts: report.rows, report.quality,
                 output.digest))
         guard !command.json else { return Console.print(try FormerName.Document.replay.json(report)) }
-        for line in report.answer + [""] + (report.advice?.lines(from: "heartbeats") ?? report.table) {
+        for line in report.lines {
             Console.print(line)
         }
     }
