@@ -1,6 +1,8 @@
 /// One JSON object on each line, as from `journalctl -o json`, Docker, or a structured log.
 struct JSONLines: LineFormat {
     private var journal: JournalColumns?
+    /// The key of the messages, if only its values show that.
+    private var messageKey: [UInt8]?
 
     var description: FormatDescription {
         FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true, mayHaveKinds: true)
@@ -28,12 +30,30 @@ struct JSONLines: LineFormat {
             )
         }
         let count = lines.count(where: \.isObject)
-        if lines.count == 1 ? lines[0].hasList : lines.first?.opens == true && count * 2 < lines.count {
+        if lines.count == 1
+            ? lines[0].hasList : lines.first?.opens == true && !lines[0].isObject && count * 2 < lines.count
+        {
             throw MalformedLine(
                 "the file is JSON, but not JSON Lines: \(Self.advice(for: Array(head.lines.prefix(8).joined())))")
         }
         guard count > 0, count * 2 >= lines.count else { return nil }
         journal = JournalColumns(head.lines)
+        if fields.sentences.isEmpty { messageKey = Self.keyOfSentences(in: head, fields) }
+    }
+
+    /// Messages are long and differ in length, as names and times do not.
+    private static func keyOfSentences(in head: TraceHead, _ fields: RecordFields) -> [UInt8]? {
+        let columns = fields.names.indices
+        let rows = head.meanings { line in
+            fields.clear()
+            _ = JSONObject.read(stripped(line), into: fields)
+            return columns.map { fields[$0].wordCount }
+        }
+        let found = columns.first { column in
+            let lengths = rows.map { $0[column] }
+            return lengths.middleValue ?? 0 >= 5 && Set(lengths).count >= 3
+        }
+        return found.map { Array(fields.names[$0].utf8) }
     }
 
     /// `journalctl -o json-seq` puts a record separator before each object.
@@ -47,6 +67,9 @@ struct JSONLines: LineFormat {
             return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable)
         }
         journal?.finish(fields)
+        if fields.sentences.isEmpty, let column = messageKey?.withUnsafeBytes({ fields.column(named: $0) }) {
+            fields.sentences = [column]
+        }
         return .fields
     }
 }

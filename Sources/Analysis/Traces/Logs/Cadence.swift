@@ -25,6 +25,8 @@ struct Cadence {
             steady = max(0, near - 1)
         }
 
+        var gaps: [Double] { zip(times.dropFirst(), times).map(-) }
+
         /// The seconds to the nearest line before this time, and to the nearest one from it on. Infinite if there is none.
         func distances(from time: Double) -> (before: Double, after: Double) {
             let next = times.partitioningIndex { $0 >= time }

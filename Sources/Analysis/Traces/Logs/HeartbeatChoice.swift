@@ -16,6 +16,8 @@ struct HeartbeatChoice {
 
     /// A regular kind wins over the others if it has so many times their lines.
     private static let lead = 4
+    /// A flood of lines looks regular, because times have only so many digits.
+    private static let minInterval = 0.005  // s
     private static let maxListed = 8
 
     /// - Throws: The candidates, each with its command.
@@ -47,7 +49,7 @@ struct HeartbeatChoice {
 
     /// The kind that is frequent and regular as no other is. If some kinds speak of heartbeats, only these compete.
     private var clearKind: MessageKind? {
-        let regular = kinds.filter(\.cadence.isRegular)
+        let regular = kinds.filter { $0.cadence.isRegular && $0.cadence.interval >= Self.minInterval }
         let telling = regular.filter(\.template.speaksOfHeartbeats)
         let rivals = telling.isEmpty ? regular : telling
         guard let largest = rivals.first else { return onlyKind }
@@ -102,8 +104,7 @@ struct HeartbeatChoice {
 
     private mutating func doubtIrregular(_ kind: MessageKind) {
         guard !kind.cadence.isRegular else { return }
-        let times = kind.cadence.nodes.values.map(\.times)
-        let gaps = times.flatMap { zip($0.dropFirst(), $0).map(-) }.sorted()
+        let gaps = kind.cadence.nodes.values.flatMap(\.gaps).sorted()
         let advice = "if only some of these lines are heartbeats, select them with --pattern"
         if gaps.count >= 20, gaps[gaps.count * 2 / 5] * 100 < gaps[gaps.count * 19 / 20] {
             doubts.append(

@@ -32,6 +32,7 @@ struct NodeWord {
         let candidates = columns.indices.compactMap { index -> Candidate? in
             let cells = columns[index]
             guard cells.values.count > 1, cells.values.count * 3 <= cells.filled, cells.filled * 10 >= sample.count * 9,
+                columns[(index + 1)...].first?.values != [Array("=".utf8)],
                 let hint = Self.hint(of: cells, after: columns[..<index].last)
             else { return nil }
             return Candidate(cells: cells, hint: hint, cadence: Cadence(rows) { cells.codes[$0] })
@@ -43,7 +44,7 @@ struct NodeWord {
         }
         cells = best.cells
         cadence = best.cadence
-        doubt = Self.doubt(about: best, despite: rivals)
+        doubt = Self.doubt(about: best, despite: rivals, together: together)
     }
 
     /// - Returns: Nil if the word cannot name nodes.
@@ -51,7 +52,8 @@ struct NodeWord {
         if cells.name.node == .plain, !cells.hasThreads { return .stated }
         if before?.share(where: { $0.isIgnoringCase("FROM") }) == 1, !cells.isNumeric { return .stated }
         let events = cells.share { Wording.describesEvent(String(decoding: $0, as: UTF8.self)) }
-        guard events < 0.3, !cells.name.isStatus, !cells.hasFractions, !cells.hasOnlyLevels else { return nil }
+        guard events < 0.3, !cells.name.isStatus, !cells.hasFractions, !cells.hasOnlyLevels, !cells.hasPlacesInCode
+        else { return nil }
         let amounts = cells.share { $0[0].isDecimalDigit && !TableSample.Column.isAddress($0) }
         if cells.isNumeric || cells.hasThreads || amounts == 1 {
             return cells.name.node == .weak ? .plainWords : .against
@@ -69,19 +71,34 @@ struct NodeWord {
         }
     }
 
-    private static func doubt(about best: Candidate, despite rivals: [Candidate]) -> String? {
+    private static func doubt(about best: Candidate, despite rivals: [Candidate], together: Cadence) -> String? {
         if let rival = rivals.first(where: { $0.hint == best.hint && !$0.cells.divides(like: best.cells) }) {
             return NodeChoice.doubt(about: best.cells, despite: rival.cells)
         }
         let intervals = best.cadence.nodes.values.filter { $0.trials > 2 }.map(\.interval)
         let havePaceInCommon = intervals.allSatisfy { abs($0 - best.cadence.interval) <= $0 / 4 }
-        guard best.hint == .plainWords, !best.cells.isNumeric, !havePaceInCommon else { return nil }
+        let gaps = together.nodes.values.flatMap(\.gaps)
+        let areInStep = gaps.count { $0 * 1000 < best.cadence.interval } * 5 > gaps.count * 2
+        guard best.hint == .plainWords, !best.cells.isNumeric, areInStep || !havePaceInCommon else { return nil }
         let names = best.cells.values.prefix(2).map { $0.withUnsafeBytes { quoted($0) } }.joined(separator: " and ")
         return "words such as \(names) were read as nodes: if they are kinds of message, select one kind with --pattern"
     }
 }
 
 extension TableSample.Column {
+    /// Whether its values are like `main.go:71`.
+    fileprivate var hasPlacesInCode: Bool {
+        let share = share { cell in
+            guard let colon = cell.lastIndex(of: UInt8(ascii: ":")),
+                let point = cell[..<colon].lastIndex(of: UInt8(ascii: "."))
+            else { return false }
+            return Self.languages.contains(cell.part((point + 1)..<colon))
+        }
+        return share > 0.5
+    }
+
+    private static let languages = WordList("c cc cpp h hpp go py java js ts rs rb cs kt scala swift php")
+
     var hasThreads: Bool {
         let share = share { cell in
             let name = String(decoding: cell, as: UTF8.self).lowercased()

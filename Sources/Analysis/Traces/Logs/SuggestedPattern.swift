@@ -27,18 +27,22 @@ struct SuggestedPattern {
         func strangers(_ anchors: [Anchor]) -> [LogSample.Entry] { others.filter { Self.matches(anchors, $0.example) } }
         let unavoidable = strangers(anchors)
         // A line begins with what all kinds share, such as the name of the program.
-        while anchors.count > Self.minAnchors, strangers(Array(anchors.dropFirst())).count == unavoidable.count,
+        while mayDrop(anchors.first), strangers(Array(anchors.dropFirst())).count == unavoidable.count,
             others.contains(where: { Self.matches([anchors[0]], $0.example) })
         {
             anchors.removeFirst()
         }
-        while anchors.count > Self.minAnchors, strangers(anchors.dropLast()).count == unavoidable.count {
+        while mayDrop(anchors.last), strangers(anchors.dropLast()).count == unavoidable.count {
             anchors.removeLast()
         }
         for entry in unavoidable where !excluded.contains(where: { entry.example.contains($0.utf8) }) {
             let telling = Self.words(in: entry.wording).filter { word in !own.contains { $0.contains(word.utf8) } }
             if let word = telling.max(by: { $0.count < $1.count }) { excluded.append(word) }
         }
+    }
+
+    private func mayDrop(_ anchor: Anchor?) -> Bool {
+        anchors.count > Self.minAnchors && !Wording.meansHeartbeat(anchor?.word ?? "")
     }
 
     var text: String {

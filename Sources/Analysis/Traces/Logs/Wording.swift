@@ -4,7 +4,11 @@ struct Wording: Hashable {
 
     var words: [String]
 
-    var text: String { words.joined(separator: " ") }
+    /// For people. One wildcard stands for several in a row.
+    var text: String {
+        zip(words, [""] + words).filter { word, before in word != Self.wildcard || before != Self.wildcard }.map(\.0)
+            .joined(separator: " ")
+    }
 
     /// - Parameter bytes: From `WordingReader`.
     init(_ bytes: [UInt8]) {
@@ -43,7 +47,7 @@ struct Wording: Hashable {
         "start begin end ended stop done finish complete enter exit open close send sent got receive request response reply "
             + "pong ack read write on off in out to from true false")
 
-    private static func meansHeartbeat(_ word: String) -> Bool {
+    static func meansHeartbeat(_ word: String) -> Bool {
         let word = word.lowercased()
         return word.hasPrefix("ping") || ["beat", "alive", "pulse", "health"].contains { word.contains($0) }
     }

@@ -12,8 +12,8 @@ final class RecordFields {
     private(set) var units: [Int: TimeUnit] = [:]
     /// The columns that have the words of a message in a log. The column after them says whether it reports a failure.
     var words = 0..<0
-    /// The columns whose names say that each cell is a whole message.
-    private(set) var sentences: [Int] = []
+    /// The columns in which each cell is a whole message.
+    var sentences: [Int] = []
     /// The column in which a `LineSelection` names the nodes.
     private(set) var statedNodes: Int?
     /// The text of the present record; empty if the file is no text.

@@ -176,6 +176,28 @@ extension Reading {
         #expect(table.read().rows.count == 35 && table.read().says("waiting for a lock"))
     }
 
+    @Test func `takes neither keys nor places in the code for nodes`() {
+        MadeTable(nil, Beat.ofOneNode) {
+            "\($0.iso) fit.cpp:20] step 7, loss = 1\n\($0.iso) fit.cpp:44] step 7, rate = 2"
+        }.read().expect(Beat.ofOneNode)
+    }
+
+    @Test func `may have its messages under any key`() {
+        let table = MadeTable(nil, Beat.ofOneNode) { beat in
+            let texts = [
+                "the heartbeat of the pump came", "served" + String(repeating: " one more", count: 1 + beat.number % 7),
+            ]
+            return texts.map { #"{"time":"\#(beat.iso)","what":"\#($0)"}"# }.joined(separator: "\n")
+        }
+        table.read().expect(Beat.ofOneNode)
+    }
+
+    @Test func `has no heartbeat in a flood`() {
+        let beats = (0..<90).map { Beat(node: 0, number: $0, row: $0, milliseconds: $0) }
+        #expect(
+            MadeTable(nil, beats) { "\($0.iso) login attempt\n\($0.iso) closing it now" }.read().patterns.count == 2)
+    }
+
     @Test func `is doubted if its lines come in bursts`() {
         let beats = (0..<90).map { Beat(node: 0, number: $0, row: $0, milliseconds: $0 / 3 * 60_000 + $0 * $0 % 17) }
         #expect(
