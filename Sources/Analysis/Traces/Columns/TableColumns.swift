@@ -1,6 +1,8 @@
 /// The columns that were chosen from a table. They turn its rows into arrivals.
 struct TableColumns {
     private var time: TimeColumn
+    /// Reads the lines that are not selected, so that their gaps cause no warnings.
+    private var timeOfOthers: TimeColumn
     private var sent: TimeColumn?
     private let nodes: NodeChoice.Nodes
     private let sequence: Int?
@@ -23,6 +25,7 @@ struct TableColumns {
         let node = try NodeChoice(sample, time: times, options: options, isLog: isLog)
         let numbers = try SequenceChoice(sample, time: times, node: node, options: options)
         (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
+        timeOfOthers = times.arrival
         doubts = times.warnings + node.warnings + numbers.warnings
         isNodeGuessed = node.isGuess
         guessedSequence = numbers.guessedTitle
@@ -80,7 +83,10 @@ struct TableColumns {
     /// Drops a line that is not selected. Its time still shows that the program ran, and when midnight passed.
     mutating func skip(_ fields: RecordFields, into intake: inout RowIntake) {
         intake.drop(fields.reportsFailure ? .failedCheck : .otherKind)
-        if let time = try? time.nanoseconds(in: fields) { intake.lastOtherLine = time }
+        let found =
+            time.form == .written(.timeOfDay)
+            ? try? time.nanoseconds(in: fields) : try? timeOfOthers.nanoseconds(in: fields)
+        if let found { intake.lastOtherLine = found }
     }
 
     @inline(__always) private mutating func name(_ columns: [CellPart], _ fields: RecordFields)

@@ -25,7 +25,7 @@ struct BeatGrid {
             var masked: [UInt8] = []
             name(in: log.entries[index].rows[0]).withUnsafeBytes { WordingReader.appendMasked($0, to: &masked) }
             let name = String(decoding: masked, as: UTF8.self)
-            return log.entries[index].wording.masking { _, word in word == name }
+            return log.entries[index].wording.masking { _, word in word == name || name.hasSuffix("." + word) }
         }
         return sets.map { (wording: $0.key, members: $0.value) }
             .sorted { (log.count(of: $1.members), $0.members[0]) < (log.count(of: $0.members), $1.members[0]) }
@@ -57,7 +57,7 @@ struct BeatGrid {
     /// For lines that begin only after the sample of the kind has ended.
     private func continuesPace(_ wordings: [Int]) -> Bool {
         let cadence = MessageKind(wordings, in: log).cadence
-        return cadence.isRegular && abs(cadence.interval - kind.cadence.interval) <= cadence.interval / 4
+        return cadence.isRegular && cadence.hasPace(of: kind.cadence)
     }
 
     private static func distances(from time: Double, to node: Cadence.Node, apartFromItself: Bool) -> (

@@ -58,8 +58,16 @@ struct Cadence {
 
     /// Whether the nodes besides the busiest one are regular too, and send while others do. The states of one node follow each other.
     var hasConcurrentNodes: Bool {
-        let others = nodes.values.sorted { ($0.trials, $0.steady) > ($1.trials, $1.steady) }.dropFirst()
-        return Self.isRegular(Array(others)) && turns * 2 >= others.total(\.times.count)
+        let sorted = nodes.values.sorted { ($0.trials, $0.steady, $0.interval) > ($1.trials, $1.steady, $1.interval) }
+        let others = Array(sorted.dropFirst())
+        // A node that died early has few gaps. They are enough if they are all like those of the busiest node.
+        let gaps = others.flatMap(\.gaps)
+        let keepItsPace = gaps.count >= 3 && gaps.allSatisfy { abs($0 - sorted[0].interval) < $0 / 8 }
+        return (Self.isRegular(others) || keepItsPace) && turns * 2 >= others.total(\.times.count)
+    }
+
+    func hasPace(of other: Cadence) -> Bool {
+        abs(interval - other.interval) <= interval / 4
     }
 
     /// The square root is a margin of two standard deviations, so that a few lines are not regular by chance.

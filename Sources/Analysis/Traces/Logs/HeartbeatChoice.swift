@@ -35,7 +35,7 @@ struct HeartbeatChoice {
         if log.exchange.hasMorePeers(than: clear?.cadence.nodes.count ?? 0, amongLines: log.lines) {
             selection = .received
             report = .init(heartbeat: "received * from *")
-        } else if let whole = wholeLog(ratherThan: clear) {
+        } else if let whole = wholeLog(ratherThan: clear, areNodesNamed: options.nodeColumn != nil) {
             choose(whole)
         } else if let clear {
             choose(clear)
@@ -55,7 +55,10 @@ struct HeartbeatChoice {
         guard let largest = rivals.first else { return onlyKind }
         let equals = rivals.filter(largest.accompanies)
         let others = rivals.filter { !largest.accompanies($0) }
-        guard others.allSatisfy({ $0.count * Self.lead <= largest.count }) else { return nil }
+        let leads = others.allSatisfy {
+            $0.count * Self.lead <= largest.count && $0.cadence.nodes.count <= largest.cadence.nodes.count
+        }
+        guard leads, !regular.contains(where: { contradicts($0, largest) }) else { return nil }
         let isOutdone = kinds.contains {
             !$0.cadence.isRegular && $0.template.speaksOfHeartbeats
                 && $0.count * (telling.isEmpty ? 20 : 1) > largest.count
@@ -66,21 +69,36 @@ struct HeartbeatChoice {
         return equals.max { $0.cadence.nodes.count < $1.cadence.nodes.count }
     }
 
+    /// Whether another regular kind tells a different story, whatever words the two have.
+    private func contradicts(_ other: MessageKind, _ kind: MessageKind) -> Bool {
+        guard other.wordings != kind.wordings else { return false }
+        if kind.node.doubt != nil { return true }
+        // The kind may be a complaint that comes while the other one is missing.
+        if other.count > kind.count { return BeatGrid(of: other, in: log).fits(kind.wordings, areOwn: false) }
+        // The kind may be an attempt, and the other one its success.
+        return other.cadence.hasPace(of: kind.cadence) && other.cadence.nodes.count == kind.cadence.nodes.count
+            && other.count < kind.count - kind.cadence.nodes.count
+    }
+
     /// The kind that nearly all lines have, however irregular it is.
     private var onlyKind: MessageKind? {
         let hasRival = kinds.dropFirst().contains { $0.template.speaksOfHeartbeats && $0.count > 2 }
         return kinds[0].count * 10 >= log.count(of: ordinary) * 9 && !hasRival ? kinds[0] : nil
     }
 
-    /// All lines, if only their text varies: they keep a pace that no kind has, or each stated node has a text of its own.
-    private func wholeLog(ratherThan clear: MessageKind?) -> MessageKind? {
+    /// All lines, if only their text varies: they keep a pace that no kind has, or they complete the pace of stated nodes.
+    private func wholeLog(ratherThan clear: MessageKind?, areNodesNamed: Bool) -> MessageKind? {
         guard clear?.wordings.count != ordinary.count else { return nil }
         let whole = MessageKind(ordinary, in: log)
         guard whole.cadence.isRegular, whole.cadence.steadiness >= 0.9 else { return nil }
         let regular = kinds.filter(\.cadence.isRegular)
-        let areNodesStated = whole.node.cells?.name.node == .plain && clear?.template.speaksOfHeartbeats != true
-        let hasMoreNodes = regular.allSatisfy { $0.cadence.nodes.count < whole.cadence.regularNodes }
-        return regular.isEmpty || areNodesStated && hasMoreNodes ? whole : nil
+        let areNodesStated = areNodesNamed || whole.node.cells?.name.node == .plain
+        guard let best = clear ?? regular.first else { return areNodesStated || whole.node.cells == nil ? whole : nil }
+        guard areNodesStated else { return nil }
+        if regular.allSatisfy({ $0.cadence.nodes.count < whole.cadence.regularNodes }) { return whole }
+        let isSteadier =
+            whole.cadence.hasPace(of: best.cadence) && whole.cadence.steadiness > best.cadence.steadiness + 0.02
+        return isSteadier && !best.template.speaksOfHeartbeats ? whole : nil
     }
 
     private mutating func choose(_ kind: MessageKind) {
@@ -99,7 +117,7 @@ struct HeartbeatChoice {
         guard let substitute else { return }
         warnings.append(
             "\(substitute.count) lines like \(quoted(substitute.template.text)) come in place of heartbeats, and were left out: "
-                + "if they show that the node is alive, select both kinds with --pattern 'A|B'")
+                + "if they show that the node is alive, select the lines with --pattern, or all lines with --pattern .")
     }
 
     private mutating func doubtIrregular(_ kind: MessageKind) {
@@ -117,7 +135,8 @@ struct HeartbeatChoice {
 
     private func question(command: String) -> String {
         func rank(_ kind: MessageKind) -> Int {
-            (kind.template.speaksOfHeartbeats ? 2 : 0) + (kind.cadence.isRegular ? 1 : 0)
+            [kind.cadence.isRegular, kind.template.speaksOfHeartbeats || kind.template.speaksOfSuccess].count(
+                where: \.self)
         }
         let listed = kinds.filter { $0.count > 2 }.sorted { rank($0) > rank($1) }.prefix(Self.maxListed)
         let choices = listed.map { kind in

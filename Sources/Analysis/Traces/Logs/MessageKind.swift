@@ -32,7 +32,7 @@ struct MessageKind {
         let nodes = cadence.nodes.count > 1 ? " of \(cadence.nodes.count) nodes" : ""
         let interval = cadence.interval.formattedDuration
         return counted(count, "line") + nodes
-            + (cadence.isRegular ? ", every \(interval)" : ", irregular (median gap \(interval))")
+            + (cadence.isRegular ? ", every \(interval)" : ", with a median gap of \(interval) and no clear pace")
     }
 
     /// Whether the program writes both kinds for each heartbeat, so that either gives the same result.

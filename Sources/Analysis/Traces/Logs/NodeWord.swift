@@ -29,11 +29,14 @@ struct NodeWord {
         let together = Cadence(rows)
         cadence = together
         let columns = sample.guessable.filter { !taken.contains($0.index) }.flatMap(sample.words(in:))
+        let places = columns.filter { $0.values.count > 1 && $0.hasPlacesInCode }
         let candidates = columns.indices.compactMap { index -> Candidate? in
             let cells = columns[index]
             guard cells.values.count > 1, cells.values.count * 3 <= cells.filled, cells.filled * 10 >= sample.count * 9,
                 columns[(index + 1)...].first?.values != [Array("=".utf8)],
-                let hint = Self.hint(of: cells, after: columns[..<index].last)
+                let hint = Self.hint(of: cells, after: columns[..<index].last),
+                // A word that changes with the place in the code belongs to the message.
+                hint == .stated || !places.contains(where: cells.divides)
             else { return nil }
             return Candidate(cells: cells, hint: hint, cadence: Cadence(rows) { cells.codes[$0] })
         }.filter { Self.namesNodes($0, together: together) }
@@ -52,7 +55,12 @@ struct NodeWord {
         if cells.name.node == .plain, !cells.hasThreads { return .stated }
         if before?.share(where: { $0.isIgnoringCase("FROM") }) == 1, !cells.isNumeric { return .stated }
         let events = cells.share { Wording.describesEvent(String(decoding: $0, as: UTF8.self)) }
-        guard events < 0.3, !cells.name.isStatus, !cells.hasFractions, !cells.hasOnlyLevels, !cells.hasPlacesInCode
+        // One name may look like a participle, as `billing` does.
+        let heartbeats = cells.share {
+            $0.allSatisfy { $0.isLetter || $0.isOne(of: "/") }
+                && Wording.meansHeartbeat(String(decoding: $0, as: UTF8.self))
+        }
+        guard events < 0.75, heartbeats < 0.3, !cells.name.isStatus, !cells.hasFractions, !cells.hasOnlyLevels
         else { return nil }
         let amounts = cells.share { $0[0].isDecimalDigit && !TableSample.Column.isAddress($0) }
         if cells.isNumeric || cells.hasThreads || amounts == 1 {
@@ -78,7 +86,7 @@ struct NodeWord {
         let intervals = best.cadence.nodes.values.filter { $0.trials > 2 }.map(\.interval)
         let havePaceInCommon = intervals.allSatisfy { abs($0 - best.cadence.interval) <= $0 / 4 }
         let gaps = together.nodes.values.flatMap(\.gaps)
-        let areInStep = gaps.count { $0 * 1000 < best.cadence.interval } * 5 > gaps.count * 2
+        let areInStep = gaps.count { $0 * 200 < best.cadence.interval } * 5 > gaps.count * 2
         guard best.hint == .plainWords, !best.cells.isNumeric, areInStep || !havePaceInCommon else { return nil }
         let names = best.cells.values.prefix(2).map { $0.withUnsafeBytes { quoted($0) } }.joined(separator: " and ")
         return "words such as \(names) were read as nodes: if they are kinds of message, select one kind with --pattern"

@@ -31,6 +31,9 @@ struct Wording: Hashable {
     }
 
     var speaksOfHeartbeats: Bool { words.contains(where: Self.meansHeartbeat) }
+    var speaksOfSuccess: Bool {
+        words.contains { word in ["succe", "complete", "finish", "done"].contains(where: word.lowercased().hasPrefix) }
+    }
     var reportsFailure: Bool { Array(text.utf8).withUnsafeBytes(StatusWords.outcome(ofSentence:)) == .failure }
 
     /// Whether the word says what happened, as `started` does. Such a word tells kinds of message apart, and never nodes.
@@ -57,6 +60,7 @@ struct Wording: Hashable {
 struct WordingReader {
     /// The words of the last record, each followed by a space.
     private(set) var bytes: [UInt8] = []
+    /// Where each word, or the last part of a dotted word, begins in `bytes`.
     private var starts: [Int] = []
     private var previous = UnsafeRawBufferPointer.empty
 
@@ -103,12 +107,14 @@ struct WordingReader {
         Self.appendMasked(word, to: &bytes)
         bytes.append(UInt8(ascii: " "))
         // A line may name its node twice, and must still differ from the lines of other nodes in only one word.
-        let isRepeated = starts.contains { bytes[$0...].starts(with: bytes[start...]) }
+        let name = bytes[start...].lastIndex(of: UInt8(ascii: ".")).map { $0 + 1 } ?? start
+        let isRepeated = starts.contains { bytes[$0...].starts(with: bytes[name...]) }
         if isRepeated || previous.isIgnoringCase("FROM") {
             bytes.removeSubrange(start...)
             bytes += "* ".utf8
+        } else {
+            starts.append(name)
         }
-        starts.append(start)
         previous = word
     }
 

@@ -64,7 +64,7 @@ struct StatusChoice {
             guard failed > 0, found.numbers != .roundTrips || cells.filled * 2 >= sample.count else { continue }
             if found.numbers == .roundTrips {
                 warnings.append(
-                    "rows without a time in the column \(quoted(cells.title)) were dropped as failed checks: "
+                    "rows without a valid round trip in the column \(quoted(cells.title)) were dropped as failed checks: "
                         + "--status-column none keeps them")
             }
             status = found
@@ -126,7 +126,9 @@ extension TableSample.Column {
 
     /// A delay may also be that of one way, which can be negative. It is a round trip if some are no finite number.
     var hasRoundTrips: Bool {
-        name.isRoundTrip || name.words.contains("delay") && (hasFailedReadings || codes.count - filled > 1)
+        name.isRoundTrip
+            || name.words.contains("delay")
+                && (codes.count - filled > 1 || values.contains { !$0.contains(where: \.isDecimalDigit) })
     }
 
     var isMostlySuccess: Bool { map { StatusWords.successes.contains($0) }.count { $0 == true } * 2 > filled }

@@ -8,13 +8,13 @@ enum StatusWords {
     )
 
     private static let failures = WordList(
-        "down fail failed failing failure error timeout timedout timed unreachable unavailable offline lost missed dead "
+        "down fail failed failing failure error timeout timedout timed unreachable unavailable offline lost missed overdue dead "
             + "refused unhealthy nok notready disconnected fehler fehlgeschlagen échec Échec erreur errore erro fallo fout"
     )
     /// These words report a failure as a status. In a sentence, as in “0% packet loss”, they usually mean something else.
     private static let failuresOutsideSentences = WordList("err loss ko inactive fatal unknown")
     /// These words report a failure after a negation.
-    private static let answers = WordList("answer reply response heartbeat responding reachable received ok")
+    private static let answers = WordList("answer reply response heartbeat responding reachable received ok connection")
     private static let negations = WordList("no not without")
     /// After a word of failure, these words show that it names a quantity or a setting.
     private static let quantities = WordList("rate count ratio")

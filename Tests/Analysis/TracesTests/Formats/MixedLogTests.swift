@@ -198,6 +198,29 @@ extension Reading {
             MadeTable(nil, beats) { "\($0.iso) login attempt\n\($0.iso) closing it now" }.read().patterns.count == 2)
     }
 
+    @Test(arguments: [("Pinging the server", "Pinging the server"), ("", "waiting for a heartbeat")])
+    func `takes no attempt and no complaint for the heartbeat`(usual: String, inOutage: String) {
+        let table = MadeTable(nil, Beat.ofOneNode) { beat in
+            let texts = (20..<32).contains(beat.number) ? [inOutage] : [usual, "Got a reply in 3 ms"]
+            return texts.filter { !$0.isEmpty }.map { "\(beat.iso) \($0)" }.joined(separator: "\n")
+        }
+        #expect(table.read().patterns.map { table.read(TraceOptions(pattern: $0)).counts }.contains([28]))
+    }
+
+    @Test func `has a node that dies early, and names that look like verbs or come twice`() {
+        let beats = Beat.all.filter { $0.node == 0 || $0.number < 4 }
+        let names = ["web", "billing", "staging"]
+        MadeTable(nil, beats) { "\($0.iso) \(names[$0.node]) (app.\(names[$0.node])) alive" }.read().expect(beats)
+    }
+
+    @Test func `keeps the rows of stated nodes whose text varies`() {
+        let texts = ["all is good here", "all is good here", "all is good here", "idle"]
+        let table = MadeTable(nil) {
+            #"{"time":"\#($0.iso)","node":"\#($0.name)","msg":"\#(texts[$0.row * $0.row % 23 % 4])"}"#
+        }
+        #expect(table.read().counts == [40, 40, 40])
+    }
+
     @Test func `is doubted if its lines come in bursts`() {
         let beats = (0..<90).map { Beat(node: 0, number: $0, row: $0, milliseconds: $0 / 3 * 60_000 + $0 * $0 % 17) }
         #expect(
