@@ -178,7 +178,9 @@ class Site:
         self.monitor.until("grep 'PhiIncident.*shop\\|shop.*PhiIncident' /run/alerts")
 
     def removal(self) -> None:
-        """a removal keeps the state, and a purge deletes it with the invitation"""
+        """a removal keeps the state and the enabled agents, and a purge deletes them with the invitation"""
+        self.web.run(f"dpkg --remove phi-agent; {INSTALL} phi-agent_*; systemctl is-active phi-beat@web")
+        self.await_heartbeat()
         self.monitor.run("dpkg --remove phi; test -e /var/lib/phi/keys/detector.key -a -e /etc/phi/phi.yaml; ! systemctl is-active phi")
         self.monitor.run("dpkg --purge phi; test ! -e /var/lib/private/phi; ! ls /etc/systemd/system/*/phi*")
         self.web.run("dpkg --purge phi-agent; test ! -e /etc/phi -a ! -L /usr/bin/phi; ! systemctl is-active phi-beat@web")
