@@ -9,7 +9,10 @@ package struct FailureReason: Hashable, Sendable {
     package let text: String
     /// Before a goodbye: the time within which the node will be back. Older detectors ignore it, and see a plain goodbye.
     package var backWithin: Duration?
+    /// What a prober checks, such as a URL.
+    package private(set) var target: String?
 
+    private static let maxTargetBytes = 120
     /// A goodbye must not hide an expected node for longer.
     private static let longestAbsence = 3600  // s
 
@@ -18,6 +21,25 @@ package struct FailureReason: Hashable, Sendable {
 
     package init(_ text: String, of node: NodeIdentity) {
         (self.node, self.text) = (node, text.hidingTokens.escapingControls.prefix(bytes: Self.maxBytes))
+    }
+
+    /// The text names the target too, so that each event and alert has both.
+    package init(_ error: String, of node: NodeIdentity, probing target: String?) {
+        let target = target.map(Self.fitted)
+        self.init(target.map { "\(error) (probe of \($0))" } ?? error, of: node)
+        self.target = target
+    }
+
+    /// Only says what is probed. A heartbeat must follow, so that a detector which knows no targets discards it as an old reason.
+    package init(naming target: String, of node: NodeIdentity) {
+        self.init(Self.fitted(target), of: node)
+        self.target = text
+    }
+
+    package var onlyNamesTarget: Bool { text == target }
+
+    private static func fitted(_ target: String) -> String {
+        target.hidingTokens.escapingControls.prefix(bytes: maxTargetBytes)
     }
 
     /// One line that fits into a reason: the heading, and the end of a program's output, where its error is. Nil if both are empty.
@@ -33,6 +55,7 @@ package struct FailureReason: Hashable, Sendable {
     package init?(_ frame: SideFrame) {
         guard frame.kind == .reason, let text = frame.node.labels["reason"] else { return nil }
         self.init(text, of: frame.node.identity)
+        target = frame.node.labels["target"].map(Self.fitted)
         if let seconds = frame.node.labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
             backWithin = .seconds(min(seconds, Self.longestAbsence))
         }
@@ -40,6 +63,7 @@ package struct FailureReason: Hashable, Sendable {
 
     package var frame: [UInt8] {
         var labels = ["reason": text]
+        labels["target"] = target
         labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
         guard let announcement = try? NodeAnnouncement(identity: node, labels: labels) else { return [] }
         return SideFrame(.reason, announcement).bytes

@@ -9,7 +9,8 @@ import PhiAccrual
 /// target has passed its probe, and it probes during the initial delay, where only successes count.
 ///
 /// There are two ways to report:
-/// - `adaptive`: each success is a heartbeat, and the detector decides about the silence.
+/// - `adaptive`: the rule judges the answers, and the detector judges the silence of probes without an answer. So each answer is a
+///   heartbeat until the rule says that the target has failed, and no definite error leaves a gap that could be learned.
 /// - `fixed`: there is a heartbeat for each slot until the rule says that the target has failed, and then a report of the failure. So
 ///   the detector's verdict is that of the rule.
 package struct ProbeRule: Hashable, Sendable {
@@ -17,7 +18,8 @@ package struct ProbeRule: Hashable, Sendable {
     package enum Report: Hashable, Sendable {
         case heartbeat
         case failure
-        /// Only for a detector that lacks the target's last heartbeat, and so has no silence to judge.
+        /// It counts as a failure only for a detector that lacks the target's last heartbeat, and so has no silence to judge.
+        /// Other detectors conclude that the silence for which they suspect the target is an outage, and do not learn it.
         case failureIfUnheard
     }
     private enum State: Hashable { case unknown, working, failed }
@@ -35,6 +37,8 @@ package struct ProbeRule: Hashable, Sendable {
     private var successes = 0
     /// Since the target last worked: one that never gets enough successes in a row has failed, too.
     private var failures = 0
+    /// Those of the failures that were definite errors.
+    private var errors = 0
     /// Probes since the last success that the prober could not make.
     private var omissions = 0
 
@@ -48,6 +52,8 @@ package struct ProbeRule: Hashable, Sendable {
     package var isSound: Bool { state == .working && successes > 0 }
     /// Whether failures count against the target that were not reported yet.
     var isFailing: Bool { state != .failed && failures > 0 && omissions == 0 }
+    /// Whether the target has failed by not answering, which the detector judges.
+    var hasTimedOut: Bool { state == .failed && mode == .adaptive && hasWorked && errors == 0 }
     /// Whether only further successes are missing for the first heartbeat. To wait periods for them would look like silence.
     var isPromising: Bool { state != .working && !hasFailed }
 
@@ -74,9 +80,13 @@ package struct ProbeRule: Hashable, Sendable {
         (successes, hasFailed) = (0, true)
         guard !isExtra, !isInDelay(age) else { return nil }
         failures += 1
-        guard failures >= present.failureThreshold else { return nil }
+        if outcome.isDefiniteError { errors += 1 }
+        guard failures >= present.failureThreshold else {
+            // After a probe without an answer, the detector may suspect the target. An error must not end that suspicion.
+            return mode == .adaptive && state == .working && errors == failures && omissions == 0 ? .heartbeat : nil
+        }
         state = .failed
-        return mode == .adaptive && hasWorked ? .failureIfUnheard : .failure
+        return hasTimedOut ? .failureIfUnheard : .failure
     }
 
     private mutating func succeeded() -> Report? {
@@ -84,11 +94,13 @@ package struct ProbeRule: Hashable, Sendable {
         guard startup == nil else {
             // That it has started does not say that it works.
             (startup, failures, hasFailed) = (nil, 0, false)
+            errors = 0
             return nil
         }
         successes += 1
         guard state == .working || successes >= probe.successThreshold else { return nil }
         (state, hasWorked, failures) = (.working, true, 0)
+        errors = 0
         return .heartbeat
     }
 

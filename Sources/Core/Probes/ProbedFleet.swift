@@ -144,7 +144,7 @@ package struct ProbedFleet: Sendable {
             civilOffset: civilOffset)
         if number == nodes.count { nodes.append(node) } else { nodes[number] = node }
         numbers[target.identity] = number
-        actions.append(.add(number, announcement, interval: target.probe.period.nanoseconds))
+        actions.append(.add(number, announcement, interval: target.probe.period.nanoseconds, target: target.location))
         for query in node.queries { names.follow(query, into: &actions) }
         probeSoon(number, at: now)
         return number
@@ -270,7 +270,7 @@ package struct ProbedFleet: Sendable {
             if let address { nodes[number]?.addresses.answered(at: address) }
             return conclude(number, outcome, at: now)
         case .unreachable: attempt.refusal = attempt.refusal ?? outcome
-        case .unknown: break
+        case .unknown, .unanswered: break
         }
         nodes[number]?.attempt = attempt
         if attempt.addresses.isEmpty { conclude(number, attempt.refusal ?? outcome, at: now) } else { request(number) }
@@ -288,7 +288,7 @@ package struct ProbedFleet: Sendable {
             if let ticket = attempt.ticket { actions.append(.cancel(ticket)) }
             if let address = attempt.addresses.first { nodes[number]?.addresses.timedOut(at: address) }
             let timeout = node.rule.present.timeout.nanoseconds.seconds.formattedDuration
-            conclude(number, .failure("no answer within \(timeout)"), at: now)
+            conclude(number, .unanswered("no answer within \(timeout)"), at: now)
         }
     }
 

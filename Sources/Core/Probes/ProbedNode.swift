@@ -91,21 +91,25 @@ struct ProbedNode: Sendable {
         _ outcome: ProbeOutcome, of attempt: Attempt, at now: Int64, into actions: inout [ProberAction]
     ) {
         if case .unlisted(_, isDraining: true) = listing, !outcome.isSuccess { return leave(at: now, into: &actions) }
+        let hadTimedOut = rule.hasTimedOut
         let report = rule.ended(outcome, age: .nanoseconds(attempt.began - start), isExtra: attempt.turn == .extra)
         if outcome.isSuccess, slots != numbers { (slots, nextSlot) = (numbers, numbers.next(after: now)) }
-        if case .unlisted(let since, _) = listing, attempt.began >= since, report == .heartbeat {
+        if case .unlisted(let since, _) = listing, attempt.began >= since, report == .heartbeat, outcome.isSuccess {
             listing = .unlisted(since: since, isDraining: true)
         }
-        if let reason = outcome.reason { actions.append(.explain(FailureReason(reason, of: target.identity))) }
-        switch report {
-        case .heartbeat:
+        if report == .heartbeat {
+            // The detector may have suspected the target only after the last report.
+            if hadTimedOut { reportTimeout(at: now, into: &actions) }
             // Between slots it is a late heartbeat of the last one, like a repetition for a new subscriber.
             sendHeartbeat(at: attempt.turn == .slot ? attempt.began : numbers.last(at: attempt.began), into: &actions)
-        case .failure: send(.failed, at: now, into: &actions)
-        // A detector that has this number ignores the report.
-        case .failureIfUnheard: actions.append(.send(number, .failed, sequence: lastHeartbeat ?? 0, sent: now))
-        case nil: break
         }
+        // A reason counts from the last heartbeat on, and must come before its report.
+        if let reason = outcome.reason {
+            actions.append(
+                .explain(FailureReason(reason, of: target.identity, probing: target.location(of: rule.present.check))))
+        }
+        if report == .failure { send(.failed, at: now, into: &actions) }
+        if report == .failureIfUnheard { reportTimeout(at: now, into: &actions) }
         if outcome != logged { actions.append(.log(.changed(target.identity, outcome))) }
         logged = outcome
     }
@@ -119,6 +123,11 @@ struct ProbedNode: Sendable {
     /// A goodbye or a report is newer than the last heartbeat, which may have the number of the present slot.
     func send(_ report: Heartbeat.Report, at now: Int64, into actions: inout [ProberAction]) {
         actions.append(.send(number, report, sequence: numbers.sequence(at: now) &+ 1, sent: now))
+    }
+
+    /// The report has the number of the last heartbeat, so it is no news to a detector that has that heartbeat.
+    private func reportTimeout(at now: Int64, into actions: inout [ProberAction]) {
+        actions.append(.send(number, .failed, sequence: lastHeartbeat ?? 0, sent: now))
     }
 
     /// At most one for each slot.

@@ -8,8 +8,8 @@ package enum ProberAction: Sendable {
     case followNoLonger(ProbeDiscovery.Query)
     case begin(ProbeRequest)
     case cancel(ProbeTicket)
-    /// - Parameter interval: In nanoseconds.
-    case add(Int, NodeAnnouncement, interval: Int64)
+    /// The interval is in nanoseconds, and the target is a `ProbeTarget.location`.
+    case add(Int, NodeAnnouncement, interval: Int64, target: String?)
     case send(Int, Heartbeat.Report, sequence: UInt32, sent: Int64)
     case explain(FailureReason)
     case remove(Int)

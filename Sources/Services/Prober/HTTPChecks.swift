@@ -191,7 +191,7 @@ final class HTTPChecks {
         var system = 0
         phi_curl_get(easy, CURLINFO_OS_ERRNO, &system)
         if system != 0 { reason = String(cString: strerror(Int32(system))).lowercased() }
-        return transfer.redirects == 0 ? .unreachable(reason) : .failure(reason)
+        return transfer.redirects == 0 ? .unreachable(reason, isRefusal: system == ECONNREFUSED) : .failure(reason)
     }
 
     /// Nil if it follows a redirect.

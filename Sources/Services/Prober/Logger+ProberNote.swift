@@ -8,7 +8,8 @@ extension Logger {
         case .changed(let node, .success(nil)): info("probe succeeds", metadata: ["node": "\(node)"])
         case .changed(let node, .success(let reason?)):
             warning("probe succeeds with a warning", metadata: ["node": "\(node)", "reason": "\(reason)"])
-        case .changed(let node, .failure(let reason)), .changed(let node, .unreachable(let reason)):
+        case .changed(let node, .failure(let reason)), .changed(let node, .unreachable(let reason, _)),
+            .changed(let node, .unanswered(let reason)):
             warning("probe fails", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .changed(let node, .unknown(let reason)):
             error("cannot probe a target", metadata: ["node": "\(node)", "reason": "\(reason)"])

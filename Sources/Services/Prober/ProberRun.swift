@@ -130,9 +130,10 @@ struct ProberRun: ~Copyable {
         case .cancel(let ticket):
             tcp.end(ticket.target)
             http.end(ticket)
-        case .add(let number, let announcement, let interval):
+        case .add(let number, let announcement, let interval, let target):
             // Without an incarnation, a restart of the prober is none of the target.
-            senders[number] = nodes.add(announcement, interval: interval, incarnation: 0)
+            let preface = target.map { FailureReason(naming: $0, of: announcement.identity).frame }
+            senders[number] = nodes.add(announcement, interval: interval, incarnation: 0, preface: preface)
         case .send(let number, let report, let sequence, let sent):
             if let node = senders[number] { try nodes.send(node, report, sequence: sequence, sent: sent, at: Self.now) }
         case .explain(let reason): try nodes.send(reason)
@@ -156,13 +157,19 @@ struct ProberRun: ~Copyable {
     /// On a thread of its own, which waits for the program's end.
     private mutating func run(_ arguments: [String], for request: ProbeRequest) -> ProbeOutcome? {
         guard running.insert(request.node).inserted else {
-            return .failure("the program of an earlier probe still runs")
+            return .unanswered("the program of an earlier probe still runs")
         }
         let command = TimedCommand(arguments, timeLimit: request.probe.timeout, isProbe: true)
         let (commands, programs) = (commands, programs)
         let thread = try? SocketThread(name: "phi-exec") {
             let ending = command.run(in: programs)
-            commands.put(CommandResult(request: request, outcome: ending.isGood ? .success() : .failure("\(ending)")))
+            let outcome: ProbeOutcome =
+                switch ending {
+                case .exited(0): .success()
+                case .overtime: .unanswered("\(ending)")
+                default: .failure("\(ending)")
+                }
+            commands.put(CommandResult(request: request, outcome: outcome))
         }
         guard thread == nil else { return nil }
         running.remove(request.node)

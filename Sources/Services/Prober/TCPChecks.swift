@@ -22,7 +22,7 @@ struct TCPChecks {
     mutating func begin(_ check: TCPCheck, _ ticket: ProbeTicket, at address: InternetAddress) -> ProbeOutcome? {
         let (descriptor, code) = address.beginConnecting(to: check.port)
         if [EMFILE, ENFILE, ENOBUFS, ENOMEM, EADDRNOTAVAIL].contains(code) { return .unknown(Self.reason(code)) }
-        guard descriptor >= 0 else { return .unreachable(Self.reason(code)) }
+        guard descriptor >= 0 else { return .unreachable(Self.reason(code), isRefusal: code == ECONNREFUSED) }
         connections[ticket.target] = Connection(ticket: ticket, descriptor: descriptor, check: check)
         files.watch(descriptor, for: .write, as: ReadyFile.tcp(target: ticket.target).token)
         return nil
@@ -50,7 +50,7 @@ struct TCPChecks {
     private func proceed(_ connection: inout Connection, _ target: Int) -> ProbeOutcome? {
         guard connection.isEstablished else {
             let code = connectionError(of: connection.descriptor)
-            guard code == 0 else { return .unreachable(Self.reason(code)) }
+            guard code == 0 else { return .unreachable(Self.reason(code), isRefusal: code == ECONNREFUSED) }
             guard !connection.check.expect.isEmpty else { return .success() }
             // A new connection has room for so few bytes.
             let text = Array(connection.check.send.utf8)

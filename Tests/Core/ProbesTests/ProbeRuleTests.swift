@@ -20,10 +20,10 @@ struct `The rule of probes` {
         return target
     }
 
-    /// - Parameter results: One a second: `s` a success, `f` a failure, `?` the prober could not ask.
+    /// - Parameter results: One a second: `s` a success, `f` no answer, `e` an error, `?` the prober could not ask.
     private func reports(_ target: ProbeTarget, _ mode: ProbeRule.Mode, _ results: String) -> String {
         var rule = ProbeRule(target, mode: mode)
-        let outcomes: [Character: ProbeOutcome] = ["s": .success(), "f": .failure("no")]
+        let outcomes: [Character: ProbeOutcome] = ["s": .success(), "f": .unanswered("no"), "e": .failure("no")]
         return results.enumerated().map { second, result in
             let reports = [
                 rule.reachedSlot(age: .seconds(second)),
@@ -37,10 +37,11 @@ struct `The rule of probes` {
 
     @Test(arguments: [
         ("sssfsffssfffffsfs", "♥♥♥·♥··♥♥··†††♥·♥"),
+        ("seeseeeesfefs", "♥♥♥♥♥♥✝✝♥··✝♥"),
         // A target that never answered is reported, since a detector knows nothing of it.
         ("fffffs", "··✝✝✝♥"),
     ])
-    func `makes each success a heartbeat`(results: String, expected: String) throws {
+    func `judges errors itself, and leaves silence to the detector`(results: String, expected: String) throws {
         #expect(reports(try target(), .adaptive, results) == expected)
     }
 

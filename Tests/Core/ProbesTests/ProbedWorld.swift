@@ -167,7 +167,7 @@ struct ProbedWorld {
                     schedule(.answer(request.ticket, outcome), in: .milliseconds(2))
                 }
             case .cancel: break
-            case .add(let number, let announcement, let interval):
+            case .add(let number, let announcement, let interval, _):
                 senders[number] = Sender(announcement: announcement, interval: interval)
             case .send(let number, let report, let sequence, let sent):
                 guard var sender = senders[number] else { continue }
@@ -187,7 +187,7 @@ struct ProbedWorld {
         guard !isProberStarved else { return .unknown("too many open files") }
         let server = servers[request.address] ?? Server(health: .closed)
         switch server.health {
-        case .closed: return .unreachable("connection refused")
+        case .closed: return .unreachable("connection refused", isRefusal: true)
         case .silent: return nil
         case _ where request.probe.check.port == Self.startupPort: return .success()
         case .up where server.blips == 0: return .success()

@@ -239,7 +239,9 @@ struct ProberLife {
             if verdict != truth.verdict, verdict != nil || !mayBeUnknown {
                 note("\(node) is \(verdict?.rawValue ?? "unknown"), and not \(truth.verdict)")
             }
-            if wanted == nil, !mayBeUnknown, truth.verdict == .suspected, world.reasons[node] != truth.reason {
+            if wanted == nil, !mayBeUnknown, truth.verdict == .suspected,
+                world.reasons[node]?.hasPrefix(truth.reason ?? "") != true
+            {
                 note("the reason of \(node) is \(world.reasons[node] ?? "missing"), and not \(truth.reason ?? "")")
             }
         }

@@ -66,6 +66,38 @@ struct `A prober with its detector` {
         }
     }
 
+    /// The judge is the kubelet: it acts when the probe that reaches `failureThreshold` has ended.
+    @Test(arguments: seeds(60, quickly: 8))
+    func `suspects each outage as soon as the kubelet acts, and never for fewer errors`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var world = try world(["http://10.0.0.1"])
+        let period = Int64.seconds(Int64.random(in: 2...20, using: &random))
+        let threshold = Int64.random(in: 2...6, using: &random)
+        world.plan.targets[0].probe.period = .nanoseconds(period)
+        world.plan.targets[0].probe.failureThreshold = Int(threshold)
+        try world.startProber()
+        // A new target has a longer timeout, because little is known about its link.
+        world.run(for: 50 * period)
+        for outage in 0..<25 {
+            let earlier = world.transitions.count
+            for _ in 0..<Int.random(in: 0...4, using: &random) {
+                world.servers["10.0.0.1"]?.blips = .random(in: 1..<Int(threshold), using: &random)
+                world.run(for: (threshold + 1) * period)
+            }
+            #expect(world.transitions.count == earlier)
+            let health = [ProbedWorld.Health.sick, .closed, .silent].randomElement(using: &random) ?? .sick
+            // The timeout of a steady target is less than four periods.
+            let limit = (health == .silent ? max(threshold, 4) : threshold) * period + .milliseconds(10)
+            world.servers["10.0.0.1"]?.health = health
+            world.run(for: limit)
+            #expect(world.verdict(try node("10.0.0.1:80")) == .suspected, "outage \(outage): \(health)")
+            world.run(for: .random(in: 0...8 * period, using: &random))
+            world.servers["10.0.0.1"]?.health = .up
+            world.run(for: .random(in: 2 * period...10 * period, using: &random))
+            #expect(world.verdict(try node("10.0.0.1:80")) == .trusted)
+        }
+    }
+
     @Test func `hears a target at once, and not after a period`() throws {
         var world = try world(["http://10.0.0.1"])
         world.plan.targets[0].probe.period = .seconds(3600)
@@ -130,6 +162,6 @@ struct `A prober with its detector` {
         let began = fleet.beginNext(at: 0)
         fleet.notePause(.seconds(2))
         #expect(began && reasons(at: .seconds(2)) == [])
-        #expect(reasons(at: .seconds(4)) == ["no answer within 1 s"])
+        #expect(reasons(at: .seconds(4)) == ["no answer within 1 s (probe of http://10.0.0.1:80/)"])
     }
 }

@@ -24,7 +24,11 @@ extension Detector {
         if heartbeat.isPing { return applyPing(heartbeat, slot, at: now, into: &events) }
         let order = nodes.order(of: heartbeat, slot)
         if heartbeat.report == .failed {
-            guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else { return order }
+            guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else {
+                // A prober says in this way that the present silence is an outage.
+                if order == .duplicate { nodes[verdictsOf: slot].noteKnownCause() }
+                return order
+            }
             applyFailure(slot, at: now, into: &events)
             return .failureReport
         }

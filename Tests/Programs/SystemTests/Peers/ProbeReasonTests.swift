@@ -18,7 +18,8 @@ extension SystemTests {
                     "--every", "500ms", "--to", relay.endpoint)
                 try await watch.transition(of: "localhost:\(port)", to: .trusted)
                 try await watch.transition(of: "127.0.0.1:\(port)", to: .suspected)
-                try await bed.explanation(of: "127.0.0.1:\(port)", by: detector, has: "status 503.")
+                try await bed.explanation(
+                    of: "127.0.0.1:\(port)", by: detector, has: "status 503 (probe of http://127.0.0.1:")
                 let suspicion = try await watch.transition(of: "127.0.0.1:\(port)", to: .suspected)
                 let failure = try #require(suspicion.failure)
                 #expect(

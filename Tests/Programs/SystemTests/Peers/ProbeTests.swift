@@ -115,7 +115,7 @@ extension SystemTests {
                 try await watch.transition(of: "db", to: .trusted)
                 servers.crash()
                 let suspicion = try await watch.transition(of: "db", to: .suspected)
-                #expect(suspicion.cause == "timeout" && suspicion.phi != nil)
+                #expect(suspicion.cause == "failure-reported")
             }
         }
 
