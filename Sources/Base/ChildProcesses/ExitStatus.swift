@@ -1,3 +1,5 @@
+import PhiPlatform
+
 /// How a process ended.
 package enum ExitStatus: Hashable, Sendable {
     case exited(Int32)
@@ -14,6 +16,18 @@ package enum ExitStatus: Hashable, Sendable {
         case .exited(let code): code
         case .killed(let signal): 128 + signal
         }
+    }
+
+    /// For alerts, such as `exit status 78` or `killed by signal 11 (SIGSEGV)`.
+    var reason: String {
+        guard case .killed(let signal) = self else { return "exit status \(code)" }
+        let names = [
+            SIGHUP: "HUP", SIGINT: "INT", SIGQUIT: "QUIT", SIGILL: "ILL", SIGTRAP: "TRAP", SIGABRT: "ABRT",
+            SIGBUS: "BUS",
+            SIGFPE: "FPE", SIGKILL: "KILL", SIGSEGV: "SEGV", SIGPIPE: "PIPE", SIGALRM: "ALRM", SIGTERM: "TERM",
+            SIGSYS: "SYS",
+        ]
+        return "killed by signal \(signal)" + (names[signal].map { " (SIG\($0))" } ?? "")
     }
 
     /// Whether one of these signals ended the process. Shells and the JVM catch the signal, and then exit with its code.

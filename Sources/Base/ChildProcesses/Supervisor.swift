@@ -10,7 +10,7 @@ package struct Supervisor: Sendable {
         /// The program ends because it was asked to stop. This comes before `finished`.
         case interrupted
         /// The program has failed. Other processes of its group may still run.
-        case failed
+        case failed(reason: String)
         /// The program has ended by itself, and other processes of its group do not follow.
         case waitingForGroup
         /// The stop timeout has passed, and the group got SIGKILL.

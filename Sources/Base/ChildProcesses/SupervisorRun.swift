@@ -52,7 +52,7 @@ struct SupervisorRun {
         let isRequested = !stopSignals.isEmpty && isClean(status)
         let isDraining = isRequested && program.isBehindShell
         if isRequested { emit(.interrupted) }
-        if !isDraining { emit(isRequested || status.code == 0 ? .finished : .failed) }
+        if !isDraining { emit(isRequested || status.code == 0 ? .finished : .failed(reason: status.reason)) }
         // SIGINT is not enough: a shell lets the commands that it starts with `&` ignore it.
         if isRequested || status.code != 0, !stopSignals.contains(SIGTERM) { group.stop(with: SIGTERM) }
         waitForGroup(isExpected: isDraining)
@@ -61,7 +61,7 @@ struct SupervisorRun {
 
         if isDraining {
             if status.isCaused(by: stopSignals), let lastOrphan { status = lastOrphan }
-            emit(isClean(status) ? .finished : .failed)
+            emit(isClean(status) ? .finished : .failed(reason: status.reason))
         }
         if killTime != nil { return 128 + SIGKILL }
         return status.isCaused(by: Self.signalsOfStop) ? 0 : status.code

@@ -7,6 +7,8 @@ import PhiZeroMQ
 package struct NodeHeartbeats: ~Copyable {
     private struct Node {
         let announcement: NodeAnnouncement
+        /// A frame that precedes each heartbeat with the announcement.
+        let preface: [UInt8]?
         /// The one sent last.
         var heartbeat: Heartbeat
         var nextAnnouncement = Int64.min
@@ -47,7 +49,7 @@ package struct NodeHeartbeats: ~Copyable {
         if unrepeated.isEmpty, sender.repetitions.admit(at: now) { unrepeated = nodes.indices }
         guard !unrepeated.isEmpty, now >= nextBatch else { return }
         for case let node? in nodes[unrepeated.prefix(Self.batch.size)] where node.isCurrent(at: now.nanoseconds) {
-            try sender.send(node.heartbeat, announcing: node.announcement)
+            try announce(node)
         }
         (unrepeated, nextBatch) = (unrepeated.dropFirst(Self.batch.size), now + Self.batch.interval)
     }
@@ -57,11 +59,12 @@ package struct NodeHeartbeats: ~Copyable {
     ///   - sequence: Of its first heartbeat.
     /// - Returns: Its number, for the calls below.
     package mutating func add(
-        _ announcement: NodeAnnouncement, interval: Int64 = 0, incarnation: UInt32, sequence: UInt32 = 0
+        _ announcement: NodeAnnouncement, interval: Int64 = 0, incarnation: UInt32, sequence: UInt32 = 0,
+        preface: [UInt8]? = nil
     ) -> Int {
         let heartbeat = Heartbeat(
             key: announcement.key, incarnation: incarnation, sequence: sequence &- 1, announcedInterval: interval)
-        let node = Node(announcement: announcement, heartbeat: heartbeat)
+        let node = Node(announcement: announcement, preface: preface, heartbeat: heartbeat)
         guard let number = free.popLast() else {
             nodes.append(node)
             return nodes.count - 1
@@ -85,7 +88,12 @@ package struct NodeHeartbeats: ~Copyable {
         let announces = try sender.hasNewSubscribers(at: now) || now >= node.nextAnnouncement || report == .failed
         if announces { node.nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
         nodes[number] = node
-        try sender.send(node.heartbeat, announcing: announces ? node.announcement : nil)
+        if announces { try announce(node) } else { try sender.send(node.heartbeat, announcing: nil) }
+    }
+
+    private mutating func announce(_ node: Node) throws(ZeroMQError) {
+        if let preface = node.preface, node.heartbeat.report == .alive { try sender.send(sideFrame: preface) }
+        try sender.send(node.heartbeat, announcing: node.announcement)
     }
 
     /// Says why a probe of a node failed.

@@ -206,8 +206,8 @@ package struct BeatCommand: AsyncParsableCommand {
         let publisher = try startPublisher()
         let start = ContinuousClock.now
         let status = await run(program, under: supervisor) { ending in
-            if ending == .failed {
-                await publisher.fail()
+            if case .failed(let reason) = ending {
+                await publisher.fail(reason: reason)
             } else if ending == .finished {
                 await publisher.leave(backWithin: ServiceManager.plannedAbsence)
             }
@@ -251,6 +251,7 @@ package struct BeatCommand: AsyncParsableCommand {
             return ping
         }
         var (status, isInterrupted) = (Int32(0), false)
+        var failure: String?
         if let program {
             let supervisor = try Supervisor()
             // The program does not wait for a detector, but its end must not overtake its start.
@@ -260,6 +261,7 @@ package struct BeatCommand: AsyncParsableCommand {
             }
             status = await run(program, under: supervisor, output: output) {
                 if $0 == .interrupted { isInterrupted = true }
+                if case .failed(let reason) = $0 { failure = reason }
             }
             await start.value
         }
@@ -270,7 +272,7 @@ package struct BeatCommand: AsyncParsableCommand {
             tail = failure
             if status == 0 { status = 2 }
         }
-        let ending = isInterrupted ? "stopped before its end" : "exit status \(status)"
+        let ending = isInterrupted ? "stopped before its end" : failure ?? "exit status \(status)"
         let end = ping(
             status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: tail), output: tail)
         if case .failure(let error) = found {
@@ -300,7 +302,7 @@ package struct BeatCommand: AsyncParsableCommand {
         do {
             events = try supervisor.start(program, stopTimeout: stopTimeout, output: output)
         } catch {
-            await onEnding(.failed)
+            await onEnding(.failed(reason: "exit status \(error.exitStatus): \(error)"))
             Console.error("\(error)")
             return error.exitStatus
         }
