@@ -94,7 +94,8 @@ let clients: [Target] = [
     .module(
         .clients, "PhiNotifications",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiCSodium", "PhiCurl", "PhiDurableFiles",
+            "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiCivilTime", "PhiCSodium", "PhiCurl",
+            "PhiDurableFiles",
             "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiPlatform", "PhiPlatformFoundation", "PhiZeroMQ",
         ], settings: .computing),
     .module(

@@ -307,8 +307,13 @@ struct Alert: Sendable {
         return message
     }
 
+    /// Whether people know that it is firing, and it still is. After a restart, that is open until the incident is described again.
+    var needsReminders: Bool { record.phase == .firing && !record.isPending && !isTakenOver && nodes != nil }
+
     /// - Parameter deliveryID: Begins the alert's thread, if it has none yet.
-    mutating func acknowledge(_ message: Message, in deliveryID: String?, at now: Instant) {
+    mutating func acknowledge(_ message: Message, in deliveryID: String?, at now: Instant, time: Timestamp) {
+        if !message.isRepeat { record.toldAt = time }
+        guard !message.isReminder else { return }
         let incident = message.incident
         acknowledgedAt = now
         retries = Retries()

@@ -93,7 +93,7 @@ struct AlertDuty: Sendable {
 
     mutating func note(sending messages: [Message]) {
         guard case .alone = role else { return }
-        for message in messages where message.phase == .firing && !message.isRepeat {
+        for message in messages where message.phase == .firing && !message.isRepeat && !message.isReminder {
             pagedAlone.insert(message.incident.id)
         }
     }

@@ -229,6 +229,8 @@ struct Ledger: Sendable {
         return (due.sorted(), next)
     }
 
+    func reminder(every interval: Duration) -> Reminder? { Reminder(of: alerts.values, every: interval) }
+
     /// The alerts that would end, or fall silent, while the receiver has not been told of their nodes elsewhere.
     private func alertsAwaitingSuccessors() -> Set<Alert.ID> {
         let leaving = alerts.values.filter {
@@ -277,13 +279,13 @@ struct Ledger: Sendable {
     }
 
     /// - Returns: Whether a record has changed.
-    mutating func acknowledge(_ delivery: Delivery, at now: Instant) -> Bool {
+    mutating func acknowledge(_ delivery: Delivery, at now: Instant, time: Timestamp) -> Bool {
         let thread = traits.memory == .log ? delivery.id : nil
         var hasChanged = false
         for message in delivery.messages {
             guard var alert = alerts[message.alertID] else { continue }
             let before = alert.record
-            alert.acknowledge(message, in: thread, at: now)
+            alert.acknowledge(message, in: thread, at: now, time: time)
             keep(alert, at: now)
             hasChanged = hasChanged || alerts[alert.id]?.record != before
         }
@@ -304,7 +306,7 @@ struct Ledger: Sendable {
     }
 
     mutating func noteFailure(of messages: [Message]) {
-        for message in messages { alerts[message.alertID]?.retries.noteFailure() }
+        for message in messages where !message.isReminder { alerts[message.alertID]?.retries.noteFailure() }
     }
 
     mutating func notePendingPagesAsFailed() {

@@ -16,6 +16,8 @@ struct Message: Hashable, Sendable {
     var isReopened = false
     /// Whether its incident ended before the receiver acknowledged the opening.
     var wasMissed = false
+    /// Whether it only says that the incident is still open.
+    var isReminder = false
     /// When the step happened.
     var time: Timestamp
     /// The id of the delivery that first told the receiver of the alert; nil until one was accepted.

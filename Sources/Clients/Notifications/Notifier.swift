@@ -142,7 +142,8 @@ package final class Notifier: Sendable {
     private func nextTurn(of key: String) -> Reconciler.Turn? {
         let canJudge = canJudge()
         return state.withLock { state in
-            var turn = state.reconciler.next(for: key, canJudge: canJudge && !state.isStopped, at: MonotonicClock.now)
+            var turn = state.reconciler.next(
+                for: key, canJudge: canJudge && !state.isStopped, at: MonotonicClock.now, time: present)
             if state.isStopped, case .wait = turn { turn = nil }
             if turn == nil { state.bells[key] = nil }
             return turn

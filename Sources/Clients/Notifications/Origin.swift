@@ -6,8 +6,11 @@ package struct Origin: Hashable, Sendable {
     package var scope: String
     /// The URL under which people reach its live page; nil if there is none.
     package var page: String?
+    /// Whether the page opens only on the detector's machine. Programs still get its URL, but people get no link.
+    package let isPageLocal: Bool
 
-    package init(scope: String, page: String?) {
+    package init(scope: String, page: String?, isPageLocal: Bool = false) {
+        self.isPageLocal = isPageLocal
         self.scope = scope
         self.page = page.map { $0.hasSuffix("/") ? $0 : $0 + "/" }
     }

@@ -94,7 +94,7 @@ struct Outbox: Sendable {
 
     // MARK: What to send
 
-    mutating func next(from origin: Origin, at now: Instant) -> Reconciler.Turn {
+    mutating func next(from origin: Origin, at now: Instant, time: Timestamp) -> Reconciler.Turn {
         if case .gone = health { return .wait(until: nil) }
         let limit = traits.rateLimit
         let allowed = max(notBefore, bucketFullAt - limit.interval * (limit.burst - 1))
@@ -105,6 +105,11 @@ struct Outbox: Sendable {
         }
         let queue = ledger.queue(at: now)
         let chosen = choose(from: queue.due, at: now)
+        if queue.due.isEmpty, let reminder = receiver.reminderInterval.flatMap(ledger.reminder) {
+            let due = max(now + reminder.delay(at: time), nextRetry)
+            guard due <= now else { return .wait(until: min(due, queue.next ?? due)) }
+            return .send(Delivery(receiver: receiver, origin: origin, messages: reminder.messages))
+        }
         guard !chosen.isEmpty else {
             return .wait(until: queue.due.isEmpty ? queue.next : min(nextRetry, queue.next ?? nextRetry))
         }
@@ -182,14 +187,14 @@ struct Outbox: Sendable {
         var hasChanged = false
         switch outcome {
         case .accepted, .acceptedInPart:
-            hasChanged = noteSuccess(of: delivery, at: now)
+            hasChanged = noteSuccess(of: delivery, at: now, time: time)
             tally.sent += 1
             tally.lastSent = time
         case .rejected:
             ledger.noteFailure(of: delivery.messages)
             let isSecondAttempt = if case .doubtful = health { true } else { false }
             health = .doubtful(failed: delivery.messages.map(\.alertID))
-            if isSecondAttempt || delivery.messages.isEmpty { backOff(from: now) }
+            if isSecondAttempt || delivery.messages.isEmpty || delivery.isReminder { backOff(from: now) }
         case .unavailable(_, let retryAfter):
             ledger.noteFailure(of: delivery.messages)
             backOff(from: now)
@@ -208,7 +213,7 @@ struct Outbox: Sendable {
     }
 
     /// Only what is accepted counts against the rate limit. The back-off limits the rest.
-    private mutating func noteSuccess(of delivery: Delivery, at now: Instant) -> Bool {
+    private mutating func noteSuccess(of delivery: Delivery, at now: Instant, time: Timestamp) -> Bool {
         if case .doubtful(let failed) = health {
             ledger.postpone(failed) { [jitter] in now + Self.backoff(afterFailures: $0) * jitter }
         }
@@ -216,7 +221,7 @@ struct Outbox: Sendable {
         failures = 0
         bucketFullAt = max(bucketFullAt, now) + traits.rateLimit.interval
         nextRetry = traits.getsIncidents ? now : now + receiver.every
-        return ledger.acknowledge(delivery, at: now)
+        return ledger.acknowledge(delivery, at: now, time: time)
     }
 
     private mutating func backOff(from now: Instant) {

@@ -1,3 +1,4 @@
+import PhiCivilTime
 import PhiDurableFiles
 import PhiHeartbeatProtocol
 
@@ -23,6 +24,10 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
     var settings: [String: [String]] = [:]
     /// Time between two repeats, if its kind needs them.
     package var every: Duration
+    /// Time after which it is reminded of an alert that is still firing; nil: never.
+    package var reminderInterval: Duration?
+    /// The name of the zone for the times in its texts; nil: UTC.
+    package var zone: String?
     /// Time limit of one request or command.
     package var timeout = Duration.seconds(20)
 
@@ -37,7 +42,10 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Call it after all options were set.
-    package mutating func complete() throws(ReceiverOption.Invalid) { try kind.channel.complete(&self) }
+    package mutating func complete() throws(ReceiverOption.Invalid) {
+        zone = zone ?? CivilZone.local.name
+        try kind.channel.complete(&self)
+    }
 
     package var description: String { name }
 

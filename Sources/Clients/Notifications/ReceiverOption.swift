@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiCivilTime
 import PhiHeartbeatProtocol
 import PhiPlatform
 
@@ -74,6 +75,17 @@ extension ReceiverOption {
     static let timeout = Self(
         "timeout", expecting: "a duration such as 30s",
         .text { $0.timeout = try duration($1, of: "timeout", upTo: .seconds(600)) }, printed: { $0.timeout.notation })
+
+    static let reminders = Self(
+        "repeat", expecting: "a duration such as 4h, or off",
+        .text { receiver, text in
+            receiver.reminderInterval =
+                text.asSwitch == false ? nil : try duration(text, of: "repeat", upTo: .seconds(30 * 86_400))
+        }, printed: { $0.reminderInterval?.notation })
+
+    static let zone = Self(
+        "timezone", expecting: "a time zone that this machine knows, such as Europe/Berlin, UTC, local, or +01:00",
+        .text { $0.zone = try CivilZone(named: $1).name }, printed: { $0.zone == CivilZone.local.name ? nil : $0.zone })
 
     static let caFile = Self(
         "ca_file", expecting: "the path of a file", .path { $0.caFile = $1 }, printed: { $0.caFile })

@@ -49,7 +49,13 @@ struct Reconciler: Sendable {
     }
 
     var keys: [String] { configured + leaving.keys.sorted() }
-    var statuses: [ReceiverStatus] { configured.compactMap { outboxes[$0]?.status } }
+    var statuses: [ReceiverStatus] {
+        configured.compactMap { outboxes[$0] }.map { outbox in
+            var status = outbox.status
+            if origin?.isPageLocal == true, outbox.traits.getsIncidents { status.lacksLink = true }
+            return status
+        }
+    }
     /// For the state folder. The alerts of a cluster are kept in etcd instead.
     var saved: SavedLedgers { duty.map { ledgers.filter($0.isOwn) } ?? ledgers }
     private var alertedIncidents: Set<String> { Set(outboxes.values.flatMap(\.ledger.incidentIDs)) }
@@ -136,11 +142,12 @@ struct Reconciler: Sendable {
 
     /// Nil if the receiver was removed, and gets nothing more.
     /// - Parameter canJudge: Whether the source of the incidents works.
-    mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
+    mutating func next(for key: String, canJudge: Bool = true, at now: Instant, time: Timestamp) -> Turn? {
         guard let traits = outboxes[key]?.traits else { return nil }
         guard let origin, duty?.isInDoubt != true else { return .wait(until: nil) }
         if let end = leaving[key] {
-            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(from: origin, at: now)
+            guard now < end, outboxes[key]?.ledger.pending != 0,
+                let turn = outboxes[key]?.next(from: origin, at: now, time: time)
             else {
                 (outboxes[key], leaving[key]) = (nil, nil)
                 return nil
@@ -155,7 +162,7 @@ struct Reconciler: Sendable {
         {
             return .wait(until: now + .seconds(1))
         }
-        let turn = outboxes[key]?.next(from: origin, at: now)
+        let turn = outboxes[key]?.next(from: origin, at: now, time: time)
         if case .send(let delivery) = turn { duty?.note(sending: delivery.messages) }
         return turn
     }

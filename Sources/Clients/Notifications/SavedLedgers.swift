@@ -35,6 +35,8 @@ struct AlertRecord: Hashable, Sendable {
     var changed: Timestamp?
     /// As in `Message`.
     var thread: String?
+    /// When the receiver last acknowledged a message or a reminder about it; nil in a record before version 3.
+    var toldAt: Timestamp?
 
     var id: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
     var phase: Alert.Phase { end == nil ? Alert.Phase(of: incident) : .ended }
@@ -56,7 +58,7 @@ struct AlertRecord: Hashable, Sendable {
 extension AlertRecord: Codable {
     private enum CodingKeys: String, CodingKey {
         case incident, end, wasSent, acknowledged, group, key, digest, severity, hasNews, loss, takenOverNodes
-        case largest, opening, changed, thread
+        case largest, opening, changed, thread, toldAt
     }
 
     /// Version 1 has only the first four keys.
@@ -77,6 +79,7 @@ extension AlertRecord: Codable {
         opening = try object.decodeIfPresent(Incident.self, forKey: .opening)
         changed = try object.decodeIfPresent(Timestamp.self, forKey: .changed)
         thread = try object.decodeIfPresent(String.self, forKey: .thread)
+        toldAt = try object.decodeIfPresent(Timestamp.self, forKey: .toldAt)
         // The thread goes into the header of a mail.
         if thread?.utf8.allSatisfy(\.isLetterOrDigit) == false { thread = nil }
         guard key.map({ 0 < $0.firstNumber && $0.firstNumber <= $0.lastNumber && $0.lastNumber < .max / 2 }) ?? true
@@ -86,9 +89,9 @@ extension AlertRecord: Codable {
     }
 }
 
-/// What all receivers have acknowledged, as it outlasts a restart. It reads the versions 1 and 2, and writes version 2.
+/// What all receivers have acknowledged, as it outlasts a restart. It reads the versions 1 to 3, and writes version 3.
 struct SavedLedgers: Codable, Sendable {
-    private static let currentVersion = 2
+    private static let currentVersion = 3
     private var version = Self.currentVersion
     /// By the keys of the receivers.
     var receivers: [String: [AlertRecord]] = [:]

@@ -26,13 +26,16 @@ struct Text: Hashable, Sendable {
                 bytes += run.utf8.count
                 return bytes <= bytesWithRuns
             }
-            return fitting + (fitting.count < runs.count ? ["Further runs: see 'phi incidents'"] : [])
+            return fitting + (fitting.count < runs.count ? ["Further failures: see 'phi incidents'"] : [])
         }
     }
 
     /// In ASCII, and without anything that a node has chosen.
     let title: String
-    /// It ends with the sender and the link.
+    let headline: String
+    /// The lines after the headline. They end with the sender and the link.
+    let details: String
+    /// The same for a text that has the title instead of the headline.
     let body: String
     /// Whether it says that something needs a person.
     let isAlarm: Bool
@@ -42,18 +45,23 @@ struct Text: Hashable, Sendable {
         let messages = delivery.messages
         isAlarm = messages.contains { $0.phase == .firing }
         isRecovery = messages.allSatisfy { $0.incident.endReason == .recovered }
+        let clock = ReceiverClock(delivery.receiver)
+        // A job's own words about its failure are in the summary, so that line may be longer.
+        headline = delivery.headline.cut(toBytes: 3 * size.bytesPerLine)
+        var summary = ""
         let lines: [String]
         if let message = messages.first, messages.count == 1 {
             title = "Phi: incident \(message.word)" + (message.wasMissed && isAlarm ? " earlier, and over by now" : "")
-            // A job's own words about its failure are in the summary, so that line may be longer.
-            let summary = message.incident.summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine)
-            lines = [summary] + message.incident.details(size)
+            summary =
+                clock.localized(message.incident.summary).escapingControls.cut(toBytes: 3 * size.bytesPerLine) + "\n"
+            lines = message.incident.details(size, clock)
         } else {
             title = Self.title(of: messages)
-            lines = Self.list(messages, size)
+            lines = Self.list(messages, size, clock)
         }
-        body = (lines + ["Sent by \(delivery.origin.scope)"] + [delivery.link].compactMap(\.self)).joined(
+        details = (lines + ["Sent by \(delivery.origin.scope)"] + [delivery.linkForPeople].compactMap(\.self)).joined(
             separator: "\n")
+        body = summary + details
     }
 
     private static func title(of messages: [Message]) -> String {
@@ -65,20 +73,22 @@ struct Text: Hashable, Sendable {
     }
 
     /// One line for each incident, the firing ones first.
-    private static func list(_ messages: [Message], _ size: Size) -> [String] {
+    private static func list(_ messages: [Message], _ size: Size, _ clock: ReceiverClock) -> [String] {
         let firing = messages.filter { $0.phase == .firing }
         let ordered = firing + messages.filter { $0.phase != .firing }
         let lines = ordered.prefix(size.incidents).map { message in
             let incident = message.incident
-            let cause = incident.cause.map { ". Cause: \($0)" } ?? ""
+            let cause = incident.cause.map { ". The alert was: \($0)" } ?? ""
             let since = incident.ended == nil ? "since" : "began"
-            return "\(message.word): \(incident.summary) (\(since) \(incident.began.forPeople))\(cause)"
+            return
+                "\(message.word): \(clock.localized(incident.summary)) (\(since) \(clock.text(incident.began)))\(clock.localized(cause))"
                 .escapingControls
                 .cut(toBytes: size.bytesPerLine)
         }
         let rest = messages.count - lines.count
         let runs = size.lines(
-            of: firing.flatMap(\.incident.runs) + firing.flatMap(\.incident.outputBlocks), beside: lines)
+            of: firing.flatMap(\.incident.runs).map(clock.localized) + firing.flatMap(\.incident.outputBlocks),
+            beside: lines)
         return lines + runs + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
     }
 }
@@ -87,6 +97,7 @@ extension Message {
     /// Only an incident whose trouble is over is called resolved.
     var word: String {
         switch phase {
+        case .firing where isReminder: "still open"
         case .firing where isReopened: "reopened"
         case .firing: step == .opened ? "opened" : "changed"
         case .silenced: "silenced"
@@ -97,9 +108,12 @@ extension Message {
 
 extension Incident {
     /// What a person needs to know beside the summary, one fact in each line.
-    func details(_ size: Text.Size) -> [String] {
-        let lines = [cause.map { "Cause: \($0)" }, pauseLine, nodeLine(naming: size.nodes), labelLine, timeLine]
-        let ofJobs = ended == nil ? size.lines(of: runs + outputBlocks, beside: [summary]) : []
+    func details(_ size: Text.Size, _ clock: ReceiverClock) -> [String] {
+        let lines = [
+            pauseLine(clock), nodeLine(naming: size.nodes), labelLine, timeLine(clock),
+            cause.map { "The alert was: \(clock.localized($0))" },
+        ]
+        let ofJobs = ended == nil ? size.lines(of: runs.map(clock.localized) + outputBlocks, beside: [summary]) : []
         return ofJobs + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
     }
 
@@ -108,8 +122,8 @@ extension Incident {
         outputs.map { $0.split(separator: "\n").map { String($0).escapingControls }.joined(separator: "\n| ") }
     }
 
-    private var pauseLine: String? {
-        pause.map { "Paused until \($0.until.forPeople)" + ($0.reason.isEmpty ? "" : ": \($0.reason)") }
+    private func pauseLine(_ clock: ReceiverClock) -> String? {
+        pause.map { "Paused until \(clock.text($0.until))" + ($0.reason.isEmpty ? "" : ": \($0.reason)") }
     }
 
     /// Nil if the summary names its only node.
@@ -125,10 +139,10 @@ extension Incident {
     }
 
     /// A message may arrive long after its event.
-    private var timeLine: String {
-        guard let ended else { return "Since \(began.forPeople)" }
+    private func timeLine(_ clock: ReceiverClock) -> String {
+        guard let ended else { return "Since \(clock.text(began))" }
         let seconds = ended.unixNanoseconds.subtractingSaturated(began.unixNanoseconds).seconds
-        return "Lasted \(max(0, seconds).spokenDuration), from \(began.forPeople) to \(ended.forPeople)"
+        return "Lasted \(max(0, seconds).spokenDuration), from \(clock.text(began)) to \(clock.text(ended))"
     }
 }
 

@@ -12,6 +12,7 @@ struct Fleet: Sendable {
         /// The time of its first trust, as far as this observer knows.
         var appeared = Timestamp.distantPast
         var cause: Evidence.Cause?
+        /// What was reported at its last suspicion. It outlasts a recovery, so that the alert of a crash loop has it.
         var failure: String?
         var timeout: Int64 = 0  // ns
         var labels: [String: String] = [:]
@@ -50,6 +51,7 @@ struct Fleet: Sendable {
             var member = IncidentState.Member(
                 identity, key: key ?? NodeKey(of: identity), labels: wasNeverHeard ? nil : labels)
             member.isPaused = isPaused
+            member.failure = isJob ? nil : failure
             return member
         }
     }
@@ -214,7 +216,7 @@ extension Fleet.Node {
         if verdict == .new, new.isTrust { appeared = new.since }
         if !staysDown { since = new.since }
         if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
-        failure = staysSuspected ? failure ?? new.failure : new.failure
+        if !new.isTrust { failure = staysSuspected ? failure ?? new.failure : new.failure }
         // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
         let hasOlderLabels = staysSuspected && new.since <= since
         let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)

@@ -17,6 +17,9 @@ extension Incident {
         let jobs = members.filter { $0.failedRun != nil && !$0.isInSummary }
         let newest = jobs.sorted { $0.failedRun?.time ?? .distantPast > $1.failedRun?.time ?? .distantPast }
         runs = newest.prefix(Self.maxRuns).map { "\($0.identity): \($0.failedRun?.description ?? "")".escapingControls }
+        for member in members where runs.count < Self.maxRuns && kind != .blind && !member.isInSummary {
+            if let failure = member.failure { runs.append("\(member.identity): \(failure)".escapingControls) }
+        }
         outputs = []
         var seen: Set<String> = []
         for member in members where outputs.count < Self.maxOutputs {

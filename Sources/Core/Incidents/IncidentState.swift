@@ -11,6 +11,8 @@ package struct IncidentState: Sendable {
         package var isPaused = false
         /// Nil unless it is a job that is down.
         var failedRun: FailedRun?
+        /// What it has reported, unless it is a job.
+        var failure: String?
         /// Whether the summary of its incident says why it is down.
         var isInSummary = false
 

@@ -49,7 +49,7 @@ struct Bench {
         while true {
             var next: Instant?
             for key in reconciler.keys {
-                switch reconciler.next(for: key, canJudge: canJudge, at: now) {
+                switch reconciler.next(for: key, canJudge: canJudge, at: now, time: time) {
                 case .send(let delivery):
                     let outcome = answer(delivery)
                     attempts.append((delivery, .nanoseconds(now.nanoseconds), outcome))

@@ -50,7 +50,7 @@ import Testing
         let first = IncidentState.rack([.init("db/1"), .init("db/2")])
         let last = hasGrown ? IncidentState.rack(first.members + [.init("db/3")]) : first
         bench.update([first])
-        _ = bench.reconciler.next(for: bench.reconciler.keys[0], at: bench.now)
+        _ = bench.reconciler.next(for: bench.reconciler.keys[0], at: bench.now, time: bench.time)
         bench.update([last])
         try bench.restart(with: [Receiver(.alertmanager, "http://receiver.invalid/topic")], open: [last.incident])
         bench.run(for: .seconds(100))

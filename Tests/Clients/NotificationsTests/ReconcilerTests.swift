@@ -100,7 +100,7 @@ import Testing
         bench.reload([new, kept])
         bench.run(for: .seconds(1))
         #expect(bench.accepted.map(\.receiver.target) == [old, kept, new, old].map(\.target))
-        #expect(bench.reconciler.next(for: [old].keys[0], at: bench.now) == nil)
+        #expect(bench.reconciler.next(for: [old].keys[0], at: bench.now, time: bench.time) == nil)
     }
 
     @Test func `gets after a restart only the end of what is no longer open`() throws {
@@ -119,11 +119,13 @@ import Testing
         let saved = """
             {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"digest":7,"group":"db",\
             "hasNews":false,"incident":\(incident),"key":{"firstNumber":1,"lastNumber":2,"scope":"here"},"loss":"merged",\
-            "severity":1,"takenOverNodes":[7],"wasSent":true}]},"roles":{"k":"r"},"version":2}
+            "severity":1,"takenOverNodes":[7],"wasSent":true}]},"roles":{"k":"r"},"version":3}
             """
         #expect(try SavedLedgers(Array(saved.utf8)).bytes == Array(saved.utf8))
+        let former = saved.replacing("\"version\":3", with: "\"version\":2")
+        #expect(try SavedLedgers(Array(former.utf8)).bytes == Array(saved.utf8))
         #expect([Receiver(.slack, "http://a.invalid")].keys == ["e307392688737a30bde90990-1"])
-        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":2", with: "\"version\":3")] {
+        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":3", with: "\"version\":4")] {
             #expect(throws: SavedLedgers.Unreadable.self) { try SavedLedgers(Array(bad.utf8)) }
         }
     }

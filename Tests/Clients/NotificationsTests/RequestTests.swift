@@ -112,6 +112,6 @@ import Testing
     }
 
     @Test func `does not call a forgotten node resolved`() {
-        #expect(request(.ntfy, .down("a").closed(.forgotten)).fields["Title"] == "Phi: incident closed")
+        #expect(request(.ntfy, .down("a").closed(.forgotten)).fields["Title"] == "Closed: db/a is down")
     }
 }

@@ -10,7 +10,9 @@ import Testing
         .init("db/\($0)", ["rack": "2", "env": "prod", "disk": "\($0)"])
     }
 
-    private func texts(_ bench: Bench) -> [String] { bench.accepted.map { Text($0) }.map { "\($0.title)\n\($0.body)" } }
+    private func texts(_ bench: Bench) -> [String] {
+        bench.accepted.map { Text($0) }.map { "\($0.headline)\n\($0.details)" }
+    }
 
     @Test func `has the cause, the nodes, their labels, the times, the pause, the sender, and a link`() {
         var bench = Bench(.slack)
@@ -30,12 +32,26 @@ import Testing
         let (since, sender) = ("Since 1970-01-01 00:00:00 UTC", "Sent by here\n\(link)")
         #expect(
             texts(bench) == [
-                "Phi: incident opened\n\(cause)\n\(nodes)\n\(since)\n\(sender)",
-                "Phi: incident silenced\n\(cause)\nPaused until 1970-01-01 01:00:00 UTC: new disks, by key ops\n\(nodes)\n\(since)\n\(sender)",
-                "Phi: incident reopened\n\(cause)\n\(nodes)\n\(since)\n\(sender)",
-                "Phi: incident resolved\nThe nodes are back\nCause: \(cause)\n\(nodes)\n"
-                    + "Lasted 7 min, from 1970-01-01 00:00:00 UTC to 1970-01-01 00:06:40 UTC\n\(sender)",
+                "\(cause)\n\(nodes)\n\(since)\n\(sender)",
+                "Paused: \(cause)\nPaused until 1970-01-01 01:00:00 UTC: new disks, by key ops\n\(nodes)\n\(since)\n\(sender)",
+                "No longer paused: \(cause)\n\(nodes)\n\(since)\n\(sender)",
+                "Resolved: The nodes are back\n\(nodes)\n"
+                    + "Lasted 7 min, from 1970-01-01 00:00:00 UTC to 1970-01-01 00:06:40 UTC\nThe alert was: \(cause)\n\(sender)",
             ])
+    }
+
+    @Test func `has its times in the zone of its receiver, and no link to this machine`() {
+        var receiver = Receiver(.slack, "http://a.invalid")
+        receiver.zone = "+05:30"
+        var bench = Bench([receiver])
+        bench.reconciler.origin = Origin(scope: "here", page: "http://127.0.0.1:7780/", isPageLocal: true)
+        bench.update(Incident.down("a").changed { $0.summary += " (due 1970-01-01 20:00:00 UTC)" })
+        bench.run(for: .zero)
+        #expect(
+            texts(bench) == [
+                "db/a is down (due 1970-01-02 01:30:00 UTC+05:30)\nSince 1970-01-01 05:30:00 UTC+05:30\nSent by here"
+            ])
+        #expect(bench.state.lacksLink == true)
     }
 
     @Test func `keeps the cause and the size of an alert over a restart`() throws {

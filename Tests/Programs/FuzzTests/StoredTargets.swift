@@ -124,7 +124,7 @@ extension FuzzTarget {
         reconciler.update(IncidentUpdate(states: open.map(IncidentState.init)), at: Instant(nanoseconds: 0), time: time)
         for key in reconciler.keys {
             let now = Instant(nanoseconds: 100_000_000_000)
-            guard case .send(let delivery)? = reconciler.next(for: key, at: now) else { continue }
+            guard case .send(let delivery)? = reconciler.next(for: key, at: now, time: time) else { continue }
             _ = delivery.request(at: time)
             _ = reconciler.finish(delivery, for: key, with: .accepted, at: now, time: time)
         }

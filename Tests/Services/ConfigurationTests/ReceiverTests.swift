@@ -57,7 +57,9 @@ import Testing
     ])
     func `are refused with their line, and without their secret`(item: String, sentence: String) throws {
         let error = #expect(throws: InvalidConfiguration.self) {
-            try NotifyFile(Array("notify:\n  - {exec: cat, name: first}\n  - \(item)".utf8), named: "phi.yaml")
+            try NotifyFile([
+                .file(name: "phi.yaml", contents: Array("notify:\n  - {exec: cat, name: first}\n  - \(item)".utf8))
+            ])
         }
         let text = error?.description ?? ""
         #expect(text.hasPrefix("phi.yaml:3: ") && text.contains(sentence) && !text.contains("SECRET"), "\(text)")
@@ -105,7 +107,29 @@ import Testing
 
     @Test func `of a reader may count a level that the file does not have, but must not be missing`() throws {
         let text = "incidents: {level: evict}\n"
-        #expect(try NotifyFile(Array((text + "notify: {exec: cat}").utf8), named: "a").incidents.level == "evict")
-        #expect(throws: InvalidConfiguration.self) { try NotifyFile(Array(text.utf8), named: "a") }
+        #expect(
+            try NotifyFile([.file(name: "a", contents: Array((text + "notify: {exec: cat}").utf8))]).incidents.level
+                == "evict")
+        #expect(throws: InvalidConfiguration.self) { try NotifyFile([.file(name: "a", contents: Array(text.utf8))]) }
+    }
+
+    @Test func `may be given on the command line, beside those of a file`() throws {
+        let file = NotifyArgument.file(name: "a", contents: Array("notify: {slack: 'http://a.invalid'}".utf8))
+        let more: [NotifyArgument] = [
+            .receiver("slack=http://b.invalid/?k=1"), .receiver("{exec: cat, repeat: 4h, timezone: UTC}"),
+        ]
+        let receivers = try NotifyFile([file] + more).receivers
+        #expect(
+            receivers.map(\.name) == ["slack", "slack-2", "exec"] && receivers[1].target == "http://b.invalid/?k=1")
+        #expect(receivers.map(\.reminderInterval) == [nil, nil, .seconds(14_400)])
+    }
+
+    @Test(arguments: [
+        "https://a.invalid/SECRET", "slak=https://a.invalid/SECRET", "{slack: SECRET",
+        "{pagerduty: SECRET, repeat: 1h}",
+    ])
+    func `on the command line is not repeated by an error`(text: String) {
+        let error = #expect(throws: InvalidConfiguration.self) { try NotifyFile([.receiver(text)]) }
+        #expect(NotifyArgument.isReceiver(text) && !"\(error as Any)".contains("SECRET"))
     }
 }

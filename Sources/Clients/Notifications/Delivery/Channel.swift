@@ -95,8 +95,9 @@ extension Receiver {
 
         /// All keys that a receiver of this kind may have. The first one names the kind.
         package var options: [ReceiverOption] {
-            let filters: [ReceiverOption] = traits.getsIncidents ? [.labels, .group, .node] : []
-            return [channel.head, .name] + filters + channel.options + [.timeout]
+            let filters: [ReceiverOption] = traits.getsIncidents ? [.labels, .group, .node, .zone] : []
+            let reminders: [ReceiverOption] = traits.getsIncidents && !traits.keepsAlerts ? [.reminders] : []
+            return [channel.head, .name] + filters + reminders + channel.options + [.timeout]
         }
 
         package static func == (a: Kind, b: Kind) -> Bool { a.name == b.name }

@@ -23,8 +23,12 @@ struct Delivery: Hashable, Sendable {
     /// The address of its incident on the live page, or of the list of incidents if it has several.
     var link: String? {
         guard !isTest else { return origin.page }
+        guard messages.count == 1 || !isReminder else { return origin.page }
         return messages.count == 1 ? origin.link(to: messages[0].incident) : origin.linkToHistory
     }
+
+    var linkForPeople: String? { origin.isPageLocal ? nil : link }
+    var isReminder: Bool { messages.first?.isReminder == true }
 
     func request(at time: Timestamp) -> Request { receiver.kind.channel.request(for: self, at: time) }
 }

@@ -95,10 +95,11 @@ private struct PostedAlert: Encodable {
         labels["node"] = labels["group"] == incident.group ? incident.node : nil
         if let scope = message.key?.scope { labels["phi_scope"] = scope }
         annotations = Self.annotations(for: incident.labels)
-        annotations["summary"] = incident.summary
+        let clock = ReceiverClock(delivery.receiver)
+        annotations["summary"] = clock.localized(incident.summary)
         annotations["incident"] = incident.id
         annotations["count"] = "\(incident.count)"
-        annotations["description"] = incident.details(.short).joined(separator: "\n")
+        annotations["description"] = incident.details(.short, clock).joined(separator: "\n")
         generatorURL = delivery.isTest ? delivery.link : delivery.origin.link(to: incident)
         // Alertmanager refuses an end before the start, which a clock that was set back would give.
         let end = incident.ended ?? (incident.isSilenced ? time : nil)

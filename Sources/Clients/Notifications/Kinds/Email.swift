@@ -145,7 +145,7 @@ private struct Mailbox {
     var header: String {
         guard !name.isEmpty else { return address }
         let needsEncoding = !name.utf8.allSatisfy { $0.isLetterOrDigit || $0 == UInt8(ascii: " ") }
-        return "\(needsEncoding ? Mail.encodedWords(name) : name) <\(address)>"
+        return "\(needsEncoding ? name.encodedWords.joined(separator: "\r\n ") : name) <\(address)>"
     }
 }
 
@@ -188,11 +188,11 @@ private struct Mail {
         }
     }
 
-    /// All mails about an incident have the same base subject, because some mail programs find a thread by it. They ignore `Re:` and
+    /// All mails about an open incident have the same base subject, because some mail programs find a thread by it. They ignore `Re:` and
     /// words in brackets at the beginning (RFC 5256, section 2.1).
     private static func subject(of delivery: Delivery, _ text: Text) -> String {
         let sender = "[\(delivery.origin.scope)]"
-        guard delivery.messages.count == 1 else { return "\(sender) \(text.title)" }
+        guard delivery.messages.count == 1 else { return "\(sender) \(text.headline)" }
         let message = delivery.messages[0]
         let reply = message.thread == nil ? "" : "Re: "
         let step = message.step == .opened && message.phase == .firing ? "" : "[\(message.word)] "
@@ -200,6 +200,7 @@ private struct Mail {
     }
 
     private static func topic(of incident: Incident) -> String {
+        guard incident.ended == nil else { return incident.gist }
         let subject = incident.subject.escapingControls
         return switch incident.kind {
         case .node: "\(subject) is down"
@@ -215,17 +216,7 @@ private struct Mail {
     }
 
     private static func header(_ text: String) -> String {
-        isPlain(text) && !text.contains("=?") ? text : encodedWords(text)
-    }
-
-    /// Each word has whole characters, and fits into a line of 76 characters together with the name of its header.
-    static func encodedWords(_ text: String) -> String {
-        var words: [[UInt8]] = [[]]
-        for scalar in text.unicodeScalars {
-            if words[words.count - 1].count + scalar.utf8.count > 39 { words.append([]) }
-            words[words.count - 1] += scalar.utf8
-        }
-        return words.map { "=?utf-8?B?\(Data($0).base64EncodedString())?=" }.joined(separator: "\r\n ")
+        isPlain(text) && !text.contains("=?") ? text : text.encodedWords.joined(separator: "\r\n ")
     }
 
     /// Such as `31 Jan 2026 23:59:59 +0000`.

@@ -22,7 +22,7 @@ struct Exec: Channel {
             "PHI_INCIDENT_KIND": incident.kind.rawValue,
             "PHI_INCIDENT_SUMMARY": incident.summary.escapingControls, "PHI_INCIDENT_TITLE": text.title,
             "PHI_INCIDENT_TEXT": text.body, "PHI_INCIDENT_SCOPE": delivery.origin.scope,
-            "PHI_INCIDENT_URL": delivery.link ?? "",
+            "PHI_INCIDENT_HEADLINE": text.headline, "PHI_INCIDENT_URL": delivery.link ?? "",
             "PHI_INCIDENT_OVER": "\(incident.ended != nil || delivery.messages[0].wasMissed)",
         ]
         return request

@@ -8,6 +8,7 @@ extension Receiver.Kind {
 struct Ntfy: Channel {
     /// ntfy takes a body of more than 4,096 bytes for an attachment.
     private static let maxBytes = 4000
+    private static let maxTitleBytes = 200
 
     let traits = Traits(memory: .log, batching: .summaries, rateLimit: .init(interval: .seconds(10), burst: 10))
     let head = ReceiverOption(
@@ -20,14 +21,15 @@ struct Ntfy: Channel {
         })
     let options: [ReceiverOption] = [.bearerToken, .caFile]
 
-    /// Names are only in the body, which ntfy does not interpret.
     func request(for delivery: Delivery, at time: Timestamp) -> Request {
         let text = Text(delivery)
         var request = Request(to: delivery.receiver.target)
         request.setBearerToken(delivery.receiver.secret)
         request.fields["Content-Type"] = "text/plain; charset=utf-8"
-        request.fields["Title"] = text.title
-        request.fields["Click"] = delivery.link
+        let title = text.headline.cut(toBytes: Self.maxTitleBytes)
+        let isPlain = title.allSatisfy(\.isASCII) && !title.contains("=?")
+        request.fields["Title"] = isPlain ? title : title.encodedWords.joined(separator: " ")
+        request.fields["Click"] = delivery.linkForPeople
         // At priority 2, a phone neither rings nor vibrates.
         request.fields["Priority"] = delivery.messages.allSatisfy(\.wasMissed) ? "2" : "3"
         if text.isRecovery { request.fields["Tags"] = "white_check_mark" }
@@ -35,6 +37,7 @@ struct Ntfy: Channel {
             request.fields["Priority"] = "4"
             request.fields["Tags"] = "rotating_light"
         }
+        // A phone cuts a long title, so the body has the summary again.
         request.body = Array(text.body.cut(toBytes: Self.maxBytes).utf8)
         return request
     }

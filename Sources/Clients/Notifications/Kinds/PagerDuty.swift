@@ -72,13 +72,14 @@ private struct PagerDutyEvent: Encodable {
         key = Self.key(of: message)
         guard isFiring else { return }
         payload = Payload(
-            summary: incident.summary.cut(toBytes: 1024), source: incident.subject.cut(toBytes: 255),
+            summary: ReceiverClock(delivery.receiver).localized(incident.summary).cut(toBytes: 1024),
+            source: incident.subject.cut(toBytes: 255),
             severity: incident.severity, class: incident.kind.rawValue, group: incident.group,
             timestamp: incident.began,
             details: incident)
         client = "Phi (\(delivery.origin.scope))"
-        clientURL = delivery.link
-        links = delivery.link.map { [Link(href: $0, text: "The incident in Phi")] }
+        clientURL = delivery.linkForPeople
+        links = delivery.linkForPeople.map { [Link(href: $0, text: "The incident in Phi")] }
     }
 
     private static func key(of message: Message) -> String {

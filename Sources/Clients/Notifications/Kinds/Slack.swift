@@ -29,7 +29,7 @@ private struct SlackMessage: Encodable {
 
     /// Even without its markup, Slack reads `<!channel>` as a mention.
     init(_ text: Text) {
-        let lines = "\(text.title)\n\(text.body)".unicodeScalars
+        let lines = "\(text.headline)\n\(text.details)".unicodeScalars
         self.text = lines.map { ["&": "&amp;", "<": "&lt;", ">": "&gt;"][$0] ?? String($0) }.joined()
     }
 }

@@ -66,11 +66,14 @@ struct WebhookEvent: Encodable {
     private let scope: String
     private let url: String?
     private let data: Incident
+    /// All that a reminder is about. `data` is the first of them.
+    private let incidents: [Incident]?
 
-    /// - Parameter delivery: Of one message.
+    /// - Parameter delivery: Of one message, or a reminder.
     init(_ delivery: Delivery) {
         let message = delivery.messages[0]
-        type = "incident.\(message.step.rawValue)"
+        type = "incident.\(delivery.isReminder ? "reminder" : message.step.rawValue)"
+        incidents = delivery.isReminder ? delivery.messages.map(\.incident) : nil
         timestamp = message.time
         scope = delivery.origin.scope
         url = delivery.link

@@ -102,6 +102,8 @@ class Explanation(TypedDict, total=False):
     learned: list[str]
     votes: dict[str, str]
     elsewhere: bool
+    address: str
+    target: str
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]

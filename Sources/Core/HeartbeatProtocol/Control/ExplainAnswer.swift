@@ -87,6 +87,10 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var discarded: TransitionMessage.Discarded?
     /// Why the last probe failed, such as `status 503`; nil if none did since the last heartbeat.
     public var failure: String?
+    /// The address from which the node was last heard, which may be that of its relay or prober; nil if it is not known.
+    public var address: String?
+    /// What the node's prober checks, such as a URL; nil unless the node is probed.
+    public var target: String?
     /// Nil unless the node is a job.
     public var job: JobAnswer?
     /// Sentences on the node's recurring stalls, and on how it differs from its announcement; nil if none was learned.
@@ -112,7 +116,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve
+        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target
         case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
@@ -155,6 +159,7 @@ extension ExplainAnswer {
         guard let interval = node.expectedSeconds?.formattedDuration else {
             return "\(subject) was last heard \(silence) ago."
         }
+        if let target { return "\(subject) was last heard \(silence) ago; \(target) is probed every \(interval)." }
         return "\(subject) was last heard \(silence) ago; a heartbeat is expected every \(interval)."
     }
 

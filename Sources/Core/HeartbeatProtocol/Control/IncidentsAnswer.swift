@@ -62,6 +62,8 @@ public struct ReceiverStatus: Codable, Hashable, Sendable {
     public var lastSent: Timestamp?
     /// The nodes of which it hears; nil for all.
     package var selection: NodeSelection?
+    /// True if its messages have no link that works from another machine.
+    package var lacksLink: Bool?
 
     package init(name: String, kind: String) { (self.name, self.kind) = (name, kind) }
 
@@ -69,5 +71,6 @@ public struct ReceiverStatus: Codable, Hashable, Sendable {
         case name, kind, pending, sent, failed, dropped, failure, selection
         case failingSince = "failing_since"
         case lastSent = "last_sent"
+        case lacksLink = "lacks_link"
     }
 }

@@ -57,7 +57,10 @@ struct OutageReport {
         case .node(let identity):
             guard let root = core.first else { return "\(identity) is no longer down" }
             let run = fleet.failedRuns[root]?.description
-            if isFlapping { return "\(identity) is flapping: \(run ?? "it keeps failing and coming back")" }
+            if isFlapping {
+                let last = fleet[root].failure.map { "; its last failure: \($0)" } ?? ""
+                return "\(identity) is flapping: \(run ?? "it keeps failing and coming back" + last)"
+            }
             return "\(identity) is down: \(run ?? fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
         case .domain(let key):
             let state = isFlapping ? "flapping" : "down"

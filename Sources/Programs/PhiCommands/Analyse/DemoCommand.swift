@@ -12,7 +12,7 @@ struct DemoCommand: AsyncParsableCommand {
         abstract: "Show events, tuning, and a replay on this machine, in one terminal.",
         discussion: """
             The demo runs a detector, five steady nodes, and a jittery one, which communicate over real sockets. It kills a \
-            node (SIGKILL) and restarts it, tunes the jittery node, and replays the recording. It prints the command for each \
+            node (SIGKILL), shows its alert, and restarts it. Then it tunes the jittery node and replays the recording. It prints the command for each \
             step. The exit status is 0 if the detector reported the crash and the recovery, suspected no other steady node, and \
             the replay gave the same verdicts. The first line is the address of the detector's live page.
             """)
@@ -37,15 +37,19 @@ struct DemoCommand: AsyncParsableCommand {
         let folder = try DemoFolder()
         defer { folder.remove() }
         if !keepRunning { configuration.record = RecordingBounds(folder: folder.recording) }
+        configuration.notify = [try folder.receiver()]
+        configuration.incidents.after = .seconds(1)
         let http = try await HTTPServer(at: .anyPort, access: .localOnly)
         defer { http.stop() }
         let detector = try DetectorService(
             configuration, http: .bound(address: http.address.description),
             logger: LogFormat.logfmt.logger(label: "phi.demo", level: .warning))
-        http.show(yaml: ["# The demo has the default settings, with free ports and only the first level."])
+        http.show(yaml: [
+            "# The demo has the default settings, with free ports, only the first level, and alerts after 1 s."
+        ])
         http.serve(detector.monitor)
         Console.note("live page at http://\(http.address)/" + (keepRunning ? "" : " (--keep-running keeps it open)"))
-        let play = try DemoScenario(endpoints: detector.endpoints, every: every)
+        let play = try DemoScenario(endpoints: detector.endpoints, every: every, folder: folder)
         let outcome = Outcome()
         await untilStopped {
             await withTaskGroup { group in

@@ -2,6 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiHeartbeatProtocol
+import PhiNotifications
 import PhiPlatform
 import PhiPlatformFoundation
 
@@ -15,6 +16,24 @@ struct DemoFolder {
         var template = Array("\(parent)/phi-demo-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else { throw CannotWrite(path: parent, code: errno) }
         path = String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    }
+
+    /// A receiver that leaves the text of the first alert in this directory.
+    func receiver() throws -> Receiver {
+        let script =
+            "cd \(path.quotedForShell) && printf %s \"$PHI_INCIDENT_TEXT\" > draft && { [ -e alert ] || mv draft alert; }"
+        var receiver = Receiver(.exec, script)
+        receiver.group = "demo"
+        try receiver.complete()
+        return receiver
+    }
+
+    /// Waits for the first alert, and returns its lines.
+    func alert() async throws -> [Substring] {
+        while true {
+            if let text = readText(of: "\(path)/alert", size: 8192) { return text.split(separator: "\n") }
+            try await Task.sleep(for: .milliseconds(50))
+        }
     }
 
     func remove() { try? FileManager.default.removeItem(atPath: path) }

@@ -62,11 +62,13 @@ final class DemoScenario: Sendable {
     var verdicts: [DemoVerdict] { allVerdicts.withLock { $0 } }
     private let every: Duration
     private let program: String
+    private let folder: DemoFolder
     private let subscriber: SubscriberThread
     private let seen: AsyncStream<SeenTransition>
     private let processes = Mutex<[String: ChildProcess]>([:])
 
-    init(endpoints: ServiceEndpoints, every: Duration) throws {
+    init(endpoints: ServiceEndpoints, every: Duration, folder: DemoFolder) throws {
+        self.folder = folder
         heartbeats = endpoints.heartbeats.joined()
         control = endpoints.control[0]
         Console.note("detector at \(endpoints.heartbeats.joined()), events at \(endpoints.events.joined())")
@@ -140,7 +142,12 @@ final class DemoScenario: Sendable {
         let killedAt = Timestamp(unixNanoseconds: WallClock.now)
         process(Self.victim)?.crash()
         let suspicion = try await audience.sees(Self.victim, becoming: .suspected)
-        try await Task.sleep(for: pause)
+        if slowly {
+            try await Task.sleep(for: pause)
+        } else {
+            let alert = try await folder.alert().map { "  | \($0)\n" }.joined()
+            Console.print("\nWith 'phi detect --notify slack=URL', you would get this alert:\n\(alert)")
+        }
 
         Console.note("-- restarting \(Self.victim)")
         let restartedAt = Timestamp(unixNanoseconds: WallClock.now)

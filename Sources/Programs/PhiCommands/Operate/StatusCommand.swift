@@ -230,6 +230,11 @@ struct StatusCommand: AsyncParsableCommand {
         lines.insert(
             contentsOf: report.problems.filter { !$0.hasOwnView }.map { Colour.red($0.text.escapingControls) }, at: 1)
         lines += (report.service.receivers ?? []).compactMap { Self.line($0, table.times) }
+        if report.service.receivers?.contains(where: { $0.lacksLink == true }) == true {
+            lines.append(
+                "note: alerts have no link that opens on another machine: set external_url to the URL of the live page, or to off"
+            )
+        }
         lines += report.warnings.map { Colour.amber("warning: \($0)".escapingControls) }
         lines += IncidentTable(times: table.times, now: .now, listsAll: all).lines(report.dropped)
         let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))

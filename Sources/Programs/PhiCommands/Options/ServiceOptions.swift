@@ -16,6 +16,7 @@ struct ServiceOptions: ParsableArguments {
             "Configuration file, also set by the variable PHI_CONFIG. docs/reference/configuration.md describes it.",
             valueName: "file"))
     var config: String?
+    @Option(help: .notify) var notify: [String] = []
     @Option(help: .declared("--heartbeats", value: "endpoint")) var heartbeats: [String] = []
     @Option(help: .declared("--connect", value: "endpoint")) var connect: [String] = []
     @Option(help: .declared("--probe", value: "file")) var probe: String?
@@ -60,6 +61,7 @@ struct ServiceOptions: ParsableArguments {
         }
         var sources = ConfigurationSources(file: file, environment: environment, options: try settings + more)
         sources.secretsMayBeHidden = secretsMayBeHidden
+        sources.notify = try notify.map(NotifyArgument.init(reading:))
         return try sources.read { try ProfileOption(parsing: $0).load()?.lateness }
     }
 }

@@ -16,8 +16,7 @@ struct DetectCommand: AsyncParsableCommand {
         abstract: "Run a detector: receive heartbeats, and publish which nodes are suspected.",
         discussion: """
             Start with 'phi detect --state DIR', which keeps what it has learned across restarts. Its page is http://127.0.0.1:7780. \
-            For alerts, write a receiver into a file, such as 'notify: [{webhook: "http://localhost:9000/alerts"}]', and pass the file to --config. \
-            In place of webhook, you can write slack, pagerduty, or email. --test-notify sends a test message.
+            For alerts, add a receiver, such as '--notify slack=URL'. --test-notify sends a test message.
 
             By default, only programs on this machine can connect. With --listen, the machines that you invite can too ('phi invite'). With '*' as the port, the detector uses any free port, \
             and logs which one. SIGTERM and SIGINT stop the detector. SIGHUP makes it read the configuration file again: it \
@@ -28,6 +27,7 @@ struct DetectCommand: AsyncParsableCommand {
             has an error, the command exits with status 2.
 
             Examples:
+            phi detect --state state --notify ntfy=https://ntfy.sh/TOPIC
             phi detect --state state --config phi.yaml
             phi detect --level suspect=threshold=4 --level evict=threshold=auto
             """)
@@ -65,8 +65,10 @@ struct DetectCommand: AsyncParsableCommand {
         if testNotify {
             for warning in effective.warnings { Console.note("phi: \(warning)") }
             let configuration = effective.configuration
-            let page = configuration.externalURL.resolved(servingAt: configuration.http?.description)
-            return try configuration.notify.sendTests(scope: configuration.incidents.scope, page: page)
+            // Only a running detector has its own scope.
+            let scope = configuration.incidents.scope ?? Machine.name
+            return try configuration.notify.sendTests(
+                from: configuration.externalURL.origin(scope: scope, servingAt: configuration.http?.description))
         }
         let targets = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {

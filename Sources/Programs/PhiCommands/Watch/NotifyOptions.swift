@@ -8,12 +8,8 @@ import PhiPlatform
 
 /// The options of `phi watch` that make it send incidents to receivers.
 struct NotifyOptions: ParsableArguments {
-    @Option(
-        name: .customLong("notify"),
-        help: ArgumentHelp(
-            "Send incidents to the receivers in this configuration file. The filters of events do not apply to them.",
-            valueName: "file"))
-    var file: String?
+    @Option(name: .customLong("notify"), help: .notify)
+    var receivers: [String] = []
     @Option(
         help: ArgumentHelp(
             "Directory that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
@@ -23,22 +19,40 @@ struct NotifyOptions: ParsableArguments {
     var testNotify = false
 
     func validate() throws {
-        guard file == nil, state != nil || testNotify else { return }
+        guard receivers.isEmpty, state != nil || testNotify else { return }
         throw ValidationError(
-            "\(testNotify ? "--test-notify" : "--state") needs --notify with the file of the receivers")
+            "\(testNotify ? "--test-notify" : "--state") needs --notify with a receiver, or the file of the receivers")
     }
 
     /// The file as it is now; nil without one.
     func read() throws -> NotifyFile? {
-        try file.map {
-            let read = try NotifyFile(InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize), named: $0)
-            for warning in read.warnings { Console.note(warning) }
-            return read
+        guard !receivers.isEmpty else { return nil }
+        let read = try NotifyFile(receivers.map(NotifyArgument.init(reading:)))
+        for warning in read.warnings { Console.note(warning) }
+        return read
+    }
+}
+
+extension NotifyArgument {
+    init(reading text: String) throws {
+        if Self.isReceiver(text), FileStatus(of: text) == nil {
+            self = .receiver(text)
+        } else {
+            self = .file(
+                name: text, contents: try InputFile.contents(ofFile: text, upTo: ConfigurationSources.maxFileSize))
         }
     }
 }
 
 extension ArgumentHelp {
+    static var notify: ArgumentHelp {
+        ArgumentHelp(
+            """
+            Send alerts to a receiver, such as slack=URL, ntfy=URL, webhook=URL, or '{slack: URL, repeat: 4h}', or to the receivers \
+            in a configuration file. Repeatable.
+            """, valueName: "receiver|file")
+    }
+
     static var testNotify: ArgumentHelp {
         "Send a test message to each receiver, print the outcomes, and exit: with status 1 if one failed."
     }
@@ -46,13 +60,10 @@ extension ArgumentHelp {
 
 extension [Receiver] {
     /// Carries out `--test-notify`.
-    ///
-    /// - Parameter scope: The setting `incidents.scope`. Without it, the host name stands in for the scope of a running process.
-    func sendTests(scope: String?, page: String?) throws {
-        let origin = Origin(scope: scope ?? Machine.name, page: page)
+    func sendTests(from origin: PhiNotifications.Origin) throws {
         guard !isEmpty else {
             Console.error(
-                "the configuration has no receiver: add, for example, notify: [{alertmanager: 'http://localhost:9093'}]"
+                "the configuration has no receiver: add, for example, --notify slack=URL"
             )
             throw ExitCode(2)
         }

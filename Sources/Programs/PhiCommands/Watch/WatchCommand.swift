@@ -8,6 +8,7 @@ import PhiDetectorCluster
 import PhiEvaluation
 import PhiEventHooks
 import PhiHeartbeatProtocol
+import PhiPlatform
 import PhiWatching
 import PhiZeroMQ
 import Synchronization
@@ -188,7 +189,7 @@ struct WatchCommand: AsyncParsableCommand {
         let aboutEvents = [
             ("--exec", command != nil), ("--start", start != nil), ("--from-state", !fromState.isEmpty),
             ("--to", !to.isEmpty),
-            ("--kind", !kinds.selected.isEmpty), ("--notify", notify.file != nil),
+            ("--kind", !kinds.selected.isEmpty), ("--notify", !notify.receivers.isEmpty),
             ("--quorum", detectors.quorum != nil),
             ("--undecided-after", undecidedAfter != nil), ("--require-cause", requireCause != nil),
             ("--cursor", cursor != nil), ("--etcd", !cluster.etcd.isEmpty), ("a second --level", level.count > 1),
@@ -233,14 +234,15 @@ struct WatchCommand: AsyncParsableCommand {
 
     private func watchEvents() async throws {
         if notify.testNotify, let file = try InvalidConfiguration.reported(notify.read) {
-            return try file.receivers.sendTests(scope: file.incidents.scope, page: file.page)
+            return try file.receivers.sendTests(
+                from: .init(scope: file.incidents.scope ?? Machine.name, page: file.page))
         }
-        if notify.file != nil, command == nil, try filter != EventFilter() {
+        if !notify.receivers.isEmpty, command == nil, try filter != EventFilter() {
             Console.warn(
                 "the filters have no effect on the alerts of --notify: select nodes at the receiver in that file")
         }
         let signals = await trapStopSignals()  // before the first command starts
-        if command != nil || notify.file != nil { Console.neverBlock() }
+        if command != nil || !notify.receivers.isEmpty { Console.neverBlock() }
         var quorum = try detectors.detectors(with: etcd == nil ? keys : nil)
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
         if let warning = quorum.warning, cluster.cluster == nil { Console.note(warning) }

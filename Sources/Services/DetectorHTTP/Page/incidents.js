@@ -49,7 +49,7 @@ let reading = null;
  * @param {Incident} incident
  * @param {{group: string, node: string, labels?: Record<string, string>}} node
  */
-function has(incident, { group, node, labels }) {
+export function has(incident, { group, node, labels }) {
   if (incident.nodes.includes(`${group}/${node}`)) return true;
   return (incident.count > incident.nodes.length || incident.kind === 'domain') && (!incident.groups.length || incident.groups.includes(group))
     && (labels ? Object.entries(incident.labels).every(([name, value]) => labels[name] === value) : incident.count > incident.nodes.length);

@@ -4,6 +4,7 @@ import { get, post } from './api.js';
 import { duration, now, time } from './clock.js';
 import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, update, updateList, withQuery } from './dom.js';
 import { changeID, eventRow, fold, literally } from './events.js';
+import { has } from './incidents.js';
 import * as job from './job.js';
 
 // What the table of levels shows instead of the notation, by the origin of the policy.
@@ -19,13 +20,15 @@ const STOPS = {
 // The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.
 const markup = globalThis.trustedTypes?.createPolicy('charts', { createHTML: (text) => text });
 const fields = $('what-if').elements;
-let name, levels, suggestedFor;
+const INCIDENTS_EVERY_MS = 3000;
+let name, levels, suggestedFor, incidentsDue;
 
 export function open(wanted) {
   [name, levels, suggestedFor] = [wanted, null, null];
   update($('node-title'), marked(name));
+  incidentsDue = 0;
   update($('node-note'), 'Reading its recent heartbeats…');
-  for (const id of ['outcome', 'maintained', 'suggestion']) update($(id));
+  for (const id of ['outcome', 'maintained', 'suggestion', 'node-incidents']) update($(id));
   for (const id of ['what-if', 'maintain']) $(id).reset();
   $('node-body').hidden = true;
   $('node-history').href = withQuery('#history', { node: literally(name) });
@@ -45,14 +48,23 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
   ];
+  const ago = `${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago`;
+  const every = node.expected_seconds == null ? '' : ` every ${duration(node.expected_seconds)}`;
+  const ofProbes = [
+    `Phi probes ${target}${every}${address ? `, from ${address}` : ''}.`,
+    node.silence_seconds == null ? 'No probe has succeeded yet.' : `A probe last counted as alive ${ago}.`,
+  ];
+  const ofSender = [
+    node.silence_seconds == null ? 'It was never heard.' : `Last heard ${ago}${address ? `, from ${address}` : ''}.`,
+    every && `A heartbeat is expected${every}.`,
+  ];
   const heartbeats = [
-    node.silence_seconds == null ? 'It was never heard.' : `Last heard ${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago.`,
-    node.expected_seconds != null && `A heartbeat is expected every ${duration(node.expected_seconds)}.`,
+    ...(target ? ofProbes : ofSender),
     first.threshold_seconds != null && `Its timeout is ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
   ];
@@ -70,6 +82,18 @@ async function showSuggestion({ verdicts, levels: [first] }) {
   update($('suggestion'), ...parts, ...notes.map((note) => paragraph(note)));
 }
 
+/** The page keeps what it shows if the request fails. */
+async function showIncidents({ node, down }) {
+  if (performance.now() < incidentsDue) return;
+  incidentsDue = performance.now() + INCIDENTS_EVERY_MS;
+  const asked = name;
+  const answer = await get('incidents', {}).catch(() => null);
+  if (!answer || asked !== name) return;
+  const own = answer.open.filter((incident) => incident.nodes.includes(name) || (down && has(incident, node)));
+  const link = ({ id, subject, began }) => withQuery('#incident', { id, subject, at: Math.floor(Date.parse(began) / 1000) });
+  update($('node-incidents'), ...own.map((incident) => element('p', {}, 'Open incident: ', element('a', { href: link(incident) }, marked(incident.summary)))));
+}
+
 export function show(answer) {
   if (answer.error) {
     const isUnknown = answer.error.code === 'unknown-node';
@@ -83,6 +107,7 @@ export function show(answer) {
   update($('node-facts'), ...[facts(answer)].filter(Boolean).map(marked), ...failure);
   job.show(name, answer.job);
   showSuggestion(answer);
+  showIncidents(answer);
   $('statistics').hidden = answer.levels[0].origin === 'job';
   update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('span', { class: 'label' }, marked(`${key}=${value}`)), ' ']));
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']

@@ -657,7 +657,7 @@ components:
         began: {$ref: "#/components/schemas/Time"}
         ended: {type: [string, "null"], format: date-time}
         end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
-        runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs}
+        runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs and with each node that reported a failure}
         outputs: {type: array, items: {type: string}, description: What its failed jobs have printed}
         count: {type: integer}
         nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
@@ -824,6 +824,8 @@ components:
         sentences: {$ref: "#/components/schemas/Texts"}
         learned: {$ref: "#/components/schemas/Texts"}
         curve: {type: array, items: {type: object, properties: {silence_seconds: {type: number}, phi: {type: number}}}}
+        address: {type: string, description: 'From where the node, its relay, or its prober was last heard'}
+        target: {type: string, description: What its prober checks}
         elsewhere: {type: boolean, description: The detector knows the node only from its cluster}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}

@@ -16,6 +16,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     var minTrusted: [String: Int] = [:]
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
+    /// From where the nodes were last heard.
+    private(set) var addresses: [NodeKey: String] = [:]
     private var expected = ExpectedNodes()
     private var events: [Event] = []
     private var notices: [NodeNotice] = []
@@ -144,6 +146,14 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
             else { continue }
             relabelled.remove(node)
         }
+    }
+
+    mutating func note(address: String?, of node: NodeKey) {
+        // Nodes without a name are dropped without an event.
+        if addresses.count > 2 * recorded.detector.nodeCount {
+            addresses = addresses.filter { recorded.detector.knows($0.key) }
+        }
+        addresses[node] = address
     }
 
     mutating func note(_ reason: FailureReason, at now: Instant) {

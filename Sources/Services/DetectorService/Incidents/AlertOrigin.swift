@@ -25,6 +25,6 @@ final class AlertOrigin: Sendable {
         let ofCluster = (cluster?.status).map { AlertScope.ofCluster($0.name, id: $0.id ?? "") }
         let name = configuration.incidents.scope ?? ofCluster ?? ownScope
         let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
-        return Origin(scope: scope, page: configuration.externalURL.resolved(servingAt: httpAddress))
+        return configuration.externalURL.origin(scope: scope, servingAt: httpAddress)
     }
 }

@@ -26,7 +26,7 @@ struct Connections {
     private struct Announcement {
         var key: NodeKey
         var id: ConnectionID
-        var peer: UInt64?
+        var address: String?
     }
     private var connections: [ConnectionID: Connection] = [:]
     /// Those with at least `minLarge` nodes.
@@ -36,6 +36,8 @@ struct Connections {
     private var places = KeyTable(seed: .random(in: .min ... .max))
     /// Nodes that announced themselves since the last update where they were not known.
     private var announcements: [Announcement] = []
+    /// The nodes that the last update has found on a new connection.
+    private(set) var moved: [(node: NodeKey, address: String?)] = []
     /// Connections that closed, until everything that was sent through them has been received.
     private var closed: [ClosedConnection] = []
     /// A peer that sends too fast, and opens and closes connections, would otherwise fill the memory. The nodes of further
@@ -69,7 +71,7 @@ struct Connections {
     /// Notes that a node announced itself.
     /// - Parameter address: The address of the connection's peer.
     mutating func note(_ key: NodeKey, at id: ConnectionID, address: String?) {
-        announcements.append(Announcement(key: key, id: id, peer: address.map(Self.number)))
+        announcements.append(Announcement(key: key, id: id, address: address))
     }
 
     mutating func forget(_ key: NodeKey) {
@@ -91,6 +93,7 @@ struct Connections {
     ) -> [ClosedConnection] {
         let earlier = isDrained ? closed : []
         if isDrained { closed = [] }
+        moved = []
         let owners = countOwners(of: changes)
         // A node whose connection is not clear announces itself again within seconds.
         for node in announcements where owners[node.id, default: 1] == 1 && isWatched(node.key) { move(node) }
@@ -124,9 +127,10 @@ struct Connections {
 
     private mutating func move(_ node: Announcement) {
         forget(node.key)
+        moved.append((node.key, node.address))
         places.insert(node.key.rawValue, slot: node.id.number)
         var connection =
-            connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.peer)  // not copied
+            connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.address.map(Self.number))  // not copied
         connection.nodes.insert(node.key)
         if node.key != connection.first { connection.isShared = true }
         if connection.nodes.count == Self.minLarge { large.insert(node.id) }

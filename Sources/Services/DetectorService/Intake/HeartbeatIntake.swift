@@ -376,6 +376,7 @@ struct HeartbeatIntake: ~Copyable {
             }
         }
         let closed = connections.update(after: changes, isDrained: isDrained) { fleet.detector.knows($0) }
+        for (node, address) in connections.moved { fleet.note(address: address, of: node) }
         guard !closed.isEmpty else { return }
         let now = links.now
         for var connection in closed {

@@ -7,7 +7,7 @@ extension ConfigurationKey {
         ValueCodec(
             parse: { builder, value, path in
                 var reader = ReceiverReader(secretsMayBeHidden: builder.secretsMayBeHidden)
-                let receivers = reader.receivers(in: value)
+                let receivers = reader.receivers(in: value, after: builder.earlierReceivers)
                 builder.problems += reader.problems
                 if reader.problems.isEmpty { builder.set(path, \.notify, receivers, at: value.location) }
             },
@@ -28,7 +28,7 @@ extension ConfigurationKey {
             }, notation: \.description),
         reload: .applied(\.externalURL) { new, _ in "external_url is now \(new)" },
         meaning:
-            "The URL under which people reach the live page. Messages link to their incidents there. `auto`: the address of `http`. `off`: no links."
+            "The URL under which people reach the live page. Messages link to their incidents there. `auto`: the address of `http`, unless it works only on this machine. `off`: no links."
     )
 }
 

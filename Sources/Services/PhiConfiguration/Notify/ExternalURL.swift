@@ -31,6 +31,15 @@ package enum ExternalURL: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The origin of the alerts of a process that serves the page at this address.
+    package func origin(scope: String, servingAt address: String?) -> PhiNotifications.Origin {
+        let page = resolved(servingAt: address)
+        // The name of a container is its id, which no name server knows.
+        let hasPrivateName = page?.contains(/\/\/(localhost|[0-9a-f]{12}):/) == true
+        let isLocal = address.flatMap(HTTPAddress.init)?.isLoopback == true || hasPrivateName
+        return .init(scope: scope, page: page, isPageLocal: self == .automatic && isLocal)
+    }
+
     /// - Parameter address: Where the process serves the page, as `HOST:PORT`; nil if it serves none.
     package func resolved(servingAt address: String?) -> String? {
         switch self {

@@ -12,16 +12,10 @@ package struct NotifyFile: Hashable, Sendable {
     package let warnings: [String]
 
     /// Checks each key by itself, since the levels are those of another process.
-    /// - Parameter name: The file's name in messages.
     /// - Throws: All mistakes.
-    package init(_ contents: [UInt8], named name: String) throws(InvalidConfiguration) {
+    package init(_ arguments: [NotifyArgument]) throws(InvalidConfiguration) {
         var builder = ConfigurationBuilder()
-        builder.parse(contents, named: name)
-        if builder.problems.isEmpty, builder.configuration.notify.isEmpty {
-            builder.report(
-                builder.locations["notify"] ?? .line(1, of: name),
-                "the file has no receiver: add, for example, notify: [{alertmanager: 'http://localhost:9093'}]")
-        }
+        for argument in arguments { builder.parse(argument) }
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
         page = builder.configuration.externalURL.resolved(servingAt: nil)

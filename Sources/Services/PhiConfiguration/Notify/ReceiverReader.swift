@@ -20,7 +20,7 @@ struct ReceiverReader {
 
     init(secretsMayBeHidden: Bool) { self.secretsMayBeHidden = secretsMayBeHidden }
 
-    mutating func receivers(in value: RawValue) -> [Receiver] {
+    mutating func receivers(in value: RawValue, after earlier: [Receiver]) -> [Receiver] {
         let items: [RawValue]
         switch value.content {
         case .list(let list): items = list
@@ -31,11 +31,13 @@ struct ReceiverReader {
             report(value.location, "notify must be a list of receivers, such as [\(Self.example)]")
             return []
         }
-        guard items.count <= Receiver.maxCount else {
-            report(value.location, "notify has \(items.count) receivers: the maximum is \(Receiver.maxCount)")
+        guard earlier.count + items.count <= Receiver.maxCount else {
+            report(
+                value.location,
+                "notify has \(earlier.count + items.count) receivers: the maximum is \(Receiver.maxCount)")
             return []
         }
-        var receivers: [Receiver] = []
+        var receivers = earlier
         for item in items {
             guard var receiver = receiver(in: item) else { continue }
             let (base, taken) = (receiver.name, Set(receivers.map(\.name)))

@@ -2,6 +2,8 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiZeroMQ
 
+import struct PhiNotifications.Receiver
+
 /// Combines the sources parsed so far. A later source overrides earlier ones key by key; expected nodes add up.
 struct ConfigurationBuilder {
     /// A level's policy as written, with its scope and location.
@@ -19,6 +21,8 @@ struct ConfigurationBuilder {
     /// Notations in the file that are valid, but probably mean something else to their author.
     var notationWarnings: [String] = []
     var secretsMayBeHidden = false
+    /// The receivers to which the present source adds its own, instead of replacing them.
+    var earlierReceivers: [Receiver] = []
     /// Where each value was set, by its path, such as `limits.nodes`. A value whose path is missing has its default.
     private(set) var locations: [String: SourceLocation] = [:]
     /// The global levels, from one source; nil if no source sets them.

@@ -10,6 +10,7 @@ package struct ConfigurationSources: Sendable {
     package var options: [OptionSetting] = []
     /// Whether a receiver's file that cannot be read is no mistake. The receivers are then unfit for sending.
     package var secretsMayBeHidden = false
+    package var notify: [NotifyArgument] = []
 
     /// Maximum size of a file in bytes. The names of tens of thousands of nodes fit.
     package static let maxFileSize = 1 << 20
@@ -43,6 +44,7 @@ package struct ConfigurationSources: Sendable {
         }
         if let file { builder.parse(file.contents, named: file.name) }
         let warnings = builder.parse(environment: environment) + builder.notationWarnings
+        for argument in notify { builder.parse(argument) }
         for option in options { builder.parse(option.written) }
         builder.finish(lateness: lateness)
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }

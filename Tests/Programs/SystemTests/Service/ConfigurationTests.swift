@@ -165,7 +165,9 @@ extension SystemTests {
                     line.hasPrefix("  --") ? line.dropFirst(2).prefix(while: { $0 != " " }).description : nil
                 }
                 let declared = ConfigurationOption.all.map(\.name)
-                #expect(Set(offered) == Set(declared + ["--config", "--check-config", "--test-notify", "--version"]))
+                #expect(
+                    Set(offered)
+                        == Set(declared + ["--config", "--check-config", "--notify", "--test-notify", "--version"]))
 
                 try await bed.phi("keygen", "--init", ".").expectSuccess()
                 let program = try bed.phi(

@@ -96,7 +96,7 @@ final class AlertSender {
         notices += update.notices.map { (now, $0) }
         if !update.states.isEmpty { process?.reconciler.update(update, at: now, time: time) }
         for key in process?.reconciler.keys ?? [] {
-            while case .send(let delivery)? = process?.reconciler.next(for: key, at: now) {
+            while case .send(let delivery)? = process?.reconciler.next(for: key, at: now, time: time) {
                 let outcome = try deliver(delivery, time)
                 _ = process?.reconciler.finish(delivery, for: key, with: outcome, at: now, time: time)
             }

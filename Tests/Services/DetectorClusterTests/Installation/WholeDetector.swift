@@ -188,7 +188,7 @@ final class WholeDetector {
         }
         if !update.states.isEmpty { reconciler.update(update, at: now, time: time) }
         for key in reconciler.keys {
-            while case .send(let delivery)? = reconciler.next(for: key, at: now) {
+            while case .send(let delivery)? = reconciler.next(for: key, at: now, time: time) {
                 _ = reconciler.finish(
                     delivery, for: key, with: reachesReceivers ? try deliver(delivery) : .unavailable("no route"),
                     at: now, time: time)

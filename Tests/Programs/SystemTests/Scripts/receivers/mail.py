@@ -92,7 +92,7 @@ def thread(run):
         for mail in server.mails:
             assert mail.recipients == server.item["to"] and "Bcc" not in mail and not mail.defects and mail["Date"].datetime
             assert "Labels: room=Zürich" in mail.get_content() and "https://ops.example.org/phi/#incident?id=node-" in mail.get_content()
-        assert "new disk, by ops" in change.get_content() and "Cause: db/größe is down" in end.get_content()
+        assert "new disk, by ops" in change.get_content() and "The alert was: db/größe is down" in end.get_content()
     assert [set(server.logins) for server in servers] == [{PASSWORD}, {PASSWORD}, set()]
 
 

@@ -177,7 +177,7 @@ def ntfy():
     (opened,) = until("the message arrives", messages)
     assert opened["message"].startswith("db/_zürich_ is down") and opened["priority"] == 4 and "content_type" not in opened, opened
     node.returns()
-    assert until("the end arrives", lambda: messages()[1:])[0]["title"] == "Phi: incident resolved"
+    assert until("the end arrives", lambda: messages()[1:])[0]["title"].startswith("Resolved: ")
 
 
 def receivers():
