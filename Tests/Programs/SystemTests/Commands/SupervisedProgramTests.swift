@@ -36,7 +36,10 @@ extension SystemTests {
                 for (node, program, status) in cases {
                     let beat = try bed.hourlyBeat(node, to: detector, program)
                     #expect(try await beat.exit() == status, "\(node)")
-                    try await watch.transition(of: node, to: .suspected)
+                    let suspicion = try await watch.transition(of: node, to: .suspected)
+                    let cause = [137: "SIGKILL", 143: "SIGTERM", 3: "exit status 3", 4: "exit status 4"][Int(status)]
+                    let failure = try #require(suspicion.failure, "\(node)")
+                    #expect(cause.map { failure.contains($0) } ?? true, "\(failure)")
                     guard node == "missing" else { continue }
                     #expect(beat.errors == ["phi: cannot run no-such-program: No such file or directory"])
                 }
