@@ -49,12 +49,33 @@ package struct FollowedNodes: Sendable {
             start = position + 1
             let gap = Self.gap(endedBy: heartbeat, isReported: nodes[index].isReported, in: detector, at: now)
             let outcome = detector.receive(heartbeat, at: now, into: &events)
-            if outcome.isNew || outcome == .failureReport { nodes[index].isReported = !outcome.isNew }
-            guard outcome.isNew, let gap else { continue }
-            nodes[index].gaps.append(gap)
-            if nodes[index].gaps.count >= 2 * Self.maxGaps { nodes[index].gaps.removeFirst(Self.maxGaps) }
+            note(gap, outcome, of: index)
         }
         detector.receive(batch.extracting(start..<batch.count), at: now, into: &events)
+    }
+
+    /// Passes any input to the detector.
+    package mutating func pass<Model>(
+        _ input: DetectorInput, to detector: inout Detector<Model>, into events: inout [Event]
+    ) {
+        if case .heartbeats(let batch, let now) = input {
+            return pass(batch.span, to: &detector, at: now, into: &events)
+        }
+        guard case .ping(let ping, let now) = input, let index = nodes.firstIndex(where: { $0.key == ping.key }) else {
+            return detector.apply(input, into: &events)
+        }
+        let status = ping.report == .succeeded ? detector.status(of: ping.key, at: now) : nil
+        let gap = status.flatMap {
+            Self.gap(after: $0, lost: 0, isReported: nodes[index].isReported, in: detector, at: now)
+        }
+        if let outcome = detector.receive(ping, at: now, into: &events) { note(gap, outcome, of: index) }
+    }
+
+    private mutating func note(_ gap: JudgedGap?, _ outcome: HeartbeatOutcome, of index: Int) {
+        if outcome.isNew || outcome == .failureReport { nodes[index].isReported = !outcome.isNew }
+        guard outcome.isNew, let gap else { return }
+        nodes[index].gaps.append(gap)
+        if nodes[index].gaps.count >= 2 * Self.maxGaps { nodes[index].gaps.removeFirst(Self.maxGaps) }
     }
 
     /// Nil for the first heartbeat of a start, for reports that the node is down, and for a silence that had another cause.
@@ -65,10 +86,17 @@ package struct FollowedNodes: Sendable {
     {
         guard !heartbeat.isLeaving, heartbeat.report != .failed,
             let status = detector.status(of: heartbeat.key, at: now),
-            status.incarnation == heartbeat.incarnation, let last = status.lastArrival, let sequence = status.sequence,
-            let level = status.levels.first
+            status.incarnation == heartbeat.incarnation, let sequence = status.sequence
         else { return nil }
-        let isExempt = detector.isSilenceExempt(of: heartbeat.key, at: now)
+        let lost = max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1
+        return gap(after: status, lost: lost, isReported: isReported, in: detector, at: now)
+    }
+
+    private static func gap<Model>(
+        after status: NodeStatus, lost: Int64, isReported: Bool, in detector: Detector<Model>, at now: Instant
+    ) -> JudgedGap? {
+        guard let last = status.lastArrival, let level = status.levels.first else { return nil }
+        let isExempt = detector.isSilenceExempt(of: status.key, at: now)
         guard level.verdict == .suspected || !isExempt else { return nil }
         // A node may be followed from the middle of a suspicion on, so the facts come from its status, and not from events.
         let isLate = level.verdict == .suspected && level.deadline.map { $0 <= now } ?? true
@@ -79,9 +107,9 @@ package struct FollowedNodes: Sendable {
             isAway: isExempt || isLong == true || status.job?.hasMissedRun == true)
         return JudgedGap(
             end: now.nanoseconds, seconds: (now - last).nanoseconds.seconds,
-            lost: max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1, phi: status.phi,
+            lost: lost, phi: status.phi,
             timeout: level.timeout?.seconds,
-            thresholdPhi: detector.inspector.thresholdPhi(of: heartbeat.key, level: 0),
+            thresholdPhi: detector.inspector.thresholdPhi(of: status.key, level: 0),
             isLate: isLate, ending: isLate || isReported ? ending : nil)
     }
 }

@@ -64,7 +64,14 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         _ = countEvents(by: &accumulator)
         switch input {
         case .heartbeats(let heartbeats, let now):
-            for heartbeat in heartbeats { try record(heartbeat, at: now, by: &accumulator, onHeartbeat) }
+            for heartbeat in heartbeats {
+                let replayed = detector.replay(heartbeat, at: now, level: level, into: &events)
+                try record(replayed, of: heartbeat, at: now, by: &accumulator, onHeartbeat)
+            }
+        case .ping(let ping, let now):
+            let replayed = detector.replay(ping, at: now, level: level, into: &events)
+            // The report counts a ping as a heartbeat after which none is lost.
+            try record(replayed, of: Heartbeat(key: ping.key, sequence: 0), at: now, by: &accumulator, onHeartbeat)
         case .policies(let proposed, let isGradual, let now):
             detector.apply(
                 .policies(policies?(proposed) ?? proposed, isGradual: isGradual, at: now), into: &events)
@@ -92,11 +99,11 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     }
 
     private mutating func record(
-        _ heartbeat: Heartbeat, at now: Instant, by accumulator: inout QualityAccumulator,
+        _ replayed: ReplayedHeartbeat?, of heartbeat: Heartbeat, at now: Instant,
+        by accumulator: inout QualityAccumulator,
         _ onHeartbeat: (JudgedHeartbeat) throws -> Void
     ) rethrows {
         let key = heartbeat.key
-        let replayed = detector.replay(heartbeat, at: now, level: level, into: &events)
         let ending = countEvents(by: &accumulator)
         guard let replayed, isJudged(key) else { return }
         let (phi, deadline) = (replayed.phi, replayed.deadline)

@@ -113,21 +113,24 @@ package struct TraceReplay<Model: ArrivalModel> {
             let isExempt = row.silence != .gap || nodes[row.node].lastArrival < lastHole
             if row.silence != .gap { exemptSilence(before: row) }
             if isExempt { tally.noteOutage(of: identities[row.node]) }
-            var heartbeat = Heartbeat(
+            let heartbeat = Heartbeat(
                 key: key, incarnation: nodes[row.node].restarts, sequence: UInt32(truncatingIfNeeded: row.sequence),
                 sent: row.sent, announcedInterval: announcedInterval ?? row.announcedInterval)
+            let replayed: ReplayedHeartbeat?
             if let details = try job?.details(at: now) {
-                heartbeat.isPing = true
-                inBoth(&events) { $0.apply(.pingDetails(details, of: key, at: now), into: &$1) }
+                let ping = JobPing(inFormOf: heartbeat, details)
+                outageJudge?.follow(into: &tally) { $0.receive(ping, at: now, into: &$1) }
+                replayed = detector.replay(ping, at: now, level: question.level, into: &events)
+            } else {
+                outageJudge?.follow(into: &tally) { _ = $0.replay(heartbeat, at: now, needsEveryPhi: false, into: &$1) }
+                replayed = detector.replay(
+                    heartbeat, at: now, level: question.level, needsEveryPhi: needsSteps, into: &events)
             }
-            outageJudge?.follow(into: &tally) { _ = $0.replay(heartbeat, at: now, needsEveryPhi: false, into: &$1) }
-            let replayed = detector.replay(
-                heartbeat, at: now, level: question.level, needsEveryPhi: needsSteps, into: &events)
             let ending = events.isEmpty ? nil : try emit(&events, to: onEvent)
             guard let replayed, nodes[row.node].isJudged else { continue }
 
             let (phi, previousDeadline, deadline) = (
-                heartbeat.isPing ? nil : replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
+                job == nil ? replayed.phi : nil, replayed.previousDeadline, replayed.deadline?.nanoseconds
             )
             let arrival = JudgedArrival(
                 node: row.node, at: row.arrival,

@@ -82,6 +82,8 @@ struct GapFinder {
         case .heartbeats(let heartbeats, let instant):
             let now = advance(to: instant)
             for heartbeat in heartbeats where receive(heartbeat, at: now, into: &items) { lastArrival = instant }
+        case .ping(let ping, let instant) where ping.report != .started:
+            if receive(ping, at: advance(to: instant), into: &items) { lastArrival = instant }
         case .ignoredSilence(let start, let end):
             detector.ignoreSilence(from: time(of: start), to: time(of: end))
             items.append(.detectorPause(from: time(of: start).nanoseconds, to: time(of: end).nanoseconds))
@@ -118,17 +120,31 @@ struct GapFinder {
 
     /// - Returns: Whether it was a fresh heartbeat or goodbye.
     private mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into items: inout [TraceItem]) -> Bool {
-        let key = heartbeat.key
-        let known = indices[key]
-        let isExempt = known.map { isSilenceExempt(of: key, since: nodes[$0].arrival, at: now) } ?? false
+        let isExempt = isSilenceExempt(of: heartbeat.key, at: now)
         let outcome = detector.receive(heartbeat, at: now, into: &events)
-        var heartbeat = heartbeat
-        if heartbeat.isPing, let numbered = detector.status(of: key, at: now) {
-            (heartbeat.incarnation, heartbeat.sequence) = (numbered.incarnation, numbered.sequence ?? 0)
-        }
+        return addRow(heartbeat, outcome, isExempt: isExempt, at: now, into: &items)
+    }
+
+    /// The rows of a trace have numbers, so a ping gets the one that the detector has given it.
+    private mutating func receive(_ ping: JobPing, at now: Instant, into items: inout [TraceItem]) -> Bool {
+        let isExempt = isSilenceExempt(of: ping.key, at: now)
+        guard let outcome = detector.receive(ping, at: now, into: &events),
+            let status = detector.status(of: ping.key, at: now)
+        else { return false }
+        let numbered = Heartbeat(
+            key: ping.key, incarnation: status.incarnation, sequence: status.sequence ?? 0,
+            announcedInterval: ping.details.terms.every ?? 0, isLeaving: ping.report == .leaving)
+        return addRow(numbered, outcome, isExempt: isExempt, at: now, into: &items)
+    }
+
+    private mutating func addRow(
+        _ heartbeat: Heartbeat, _ outcome: HeartbeatOutcome, isExempt: Bool, at now: Instant,
+        into items: inout [TraceItem]
+    ) -> Bool {
+        let key = heartbeat.key
         var row = TraceRow(node: nodes.count, sequence: Int64(heartbeat.sequence), sent: nil, arrival: now.nanoseconds)
         row.announcedInterval = heartbeat.announcedInterval
-        if let index = known {
+        if let index = indices[key] {
             if outcome == .failureReport { exempt(index, by: .failure) }
             if outcome == .implausibleJump { nodes[index].jump = heartbeat.sequence }
             guard outcome.isNew else { return false }
@@ -153,7 +169,8 @@ struct GapFinder {
     }
 
     /// Uncertain timestamps, like pauses of the detector, explain no silence that is ten times as long.
-    private mutating func isSilenceExempt(of key: NodeKey, since arrival: Int64, at now: Instant) -> Bool {
+    private mutating func isSilenceExempt(of key: NodeKey, at now: Instant) -> Bool {
+        guard let arrival = indices[key].map({ nodes[$0].arrival }) else { return false }
         let isUncertain = timestampUncertainty > now.nanoseconds.subtractingSaturated(arrival) / 10
         detector.timestampUncertainty = isUncertain ? timestampUncertainty : 0
         return detector.isSilenceExempt(of: key, at: now)

@@ -130,7 +130,7 @@ package struct PackedInputs: Sendable {
 extension Heartbeat {
     fileprivate func isContinued(by next: Heartbeat) -> Bool {
         next.sequence == sequence &+ 1 && next.incarnation == incarnation && next.announcedInterval == announcedInterval
-            && next.report == report && next.isPing == isPing && (next.sent == nil) == (sent == nil)
+            && next.report == report && (next.sent == nil) == (sent == nil)
     }
 }
 

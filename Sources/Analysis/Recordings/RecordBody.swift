@@ -53,12 +53,9 @@ extension BinaryWriter {
         case .commonCause(let keys, let now):
             begin(.commonCause, now)
             for key in keys { write(key) }
-        case .pingDetails(let details, let key, let now):
-            begin(.pingDetails, now, key)
-            write(details)
-        case .runStart(let details, let key, let now):
-            begin(.runStart, now, key)
-            write(details)
+        case .ping(let ping, let now):
+            begin(.ping, now)
+            write(ping)
         case .sharedJob(let job, let key, let now):
             begin(.sharedJob, now, key)
             write(job)
@@ -151,11 +148,15 @@ extension DetectorInput {
             var keys: [NodeKey] = []
             while !reader.isAtEnd { keys.append(try reader.state()) }
             self = .commonCause(keys, at: now)
+        case .ping:
+            let now = try reader.instant()
+            self = .ping(try reader.state(), at: now)
         case .pingDetails, .runStart:
+            // `FormerPings` joins the details with the report in the next record.
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
             let details: PingDetails = try reader.state()
-            self = kind == .runStart ? .runStart(details, of: key, at: now) : .pingDetails(details, of: key, at: now)
+            self = .ping(JobPing(.started, of: key, details), at: now)
         case .sharedJob:
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
@@ -197,6 +198,7 @@ extension Heartbeat {
         static let isLeaving: UInt8 = 1
         static let hasSent: UInt8 = 2
         static let isFailure: UInt8 = 4
+        /// Only in formats before 13.
         static let isPing: UInt8 = 8
     }
 
@@ -212,7 +214,7 @@ extension Heartbeat {
             case .leaving: Flag.isLeaving
             case .failed: Flag.isFailure
             }
-        bytes[32] = report | (sent == nil ? 0 : Flag.hasSent) | (isPing ? Flag.isPing : 0)
+        bytes[32] = report | (sent == nil ? 0 : Flag.hasSent)
     }
 
     init(recordedIn reader: inout BinaryReader) throws(CorruptData) {

@@ -12,7 +12,7 @@ enum RecordingFormat {
     /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
     /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs. Format 9 has the records of format 8,
     /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
-    /// Format 12 has absences. Format 13 has checkpoints of layout 13.
+    /// Format 12 has absences. Format 13 has checkpoints of layout 13, and pings as records of their own.
     static let version: UInt32 = 13
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
@@ -76,11 +76,14 @@ enum RecordKind: UInt8, CaseIterable {
     case peerAnswer = 34
     case refusal = 35
     case commonCause = 36
+    /// Only in formats before 13.
     case pingDetails = 37
+    /// Only in formats before 13.
     case runStart = 38
     case wallOffset = 39
     case sharedJob = 40
     case absence = 41
+    case ping = 42
 
     case clock = 64
 }

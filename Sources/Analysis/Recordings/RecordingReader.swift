@@ -41,6 +41,7 @@ package struct RecordingReader: ~Copyable {
     /// The file's header and the part of its checkpoint read so far, until the checkpoint is complete.
     private var pendingStart: (header: RecordingHeader, checkpoint: [UInt8])?
     private var hasStarted = false
+    private var formerPings = FormerPings()
     /// Whether closed connections are evidence in the recording. In earlier formats they only explain suspicions.
     package let hasClosings: Bool
     private let size: Int64
@@ -102,6 +103,7 @@ package struct RecordingReader: ~Copyable {
     /// - Returns: Nil at the end.
     /// - Throws: If a file has disappeared since the reader was created.
     package mutating func next() throws(RecordingError) -> RecordingItem? {
+        if let input = formerPings.dequeue() { return .input(input) }
         while true {
             if file == nil {
                 guard let path = paths.popFirst() else { return nil }
@@ -155,7 +157,8 @@ package struct RecordingReader: ~Copyable {
                 return .clock(wallOffset: offset)
             default:
                 guard hasStarted else { throw CorruptData("the file header before it is incomplete") }
-                return .input(try DetectorInput(record.kind, body: &reader))
+                let input = try DetectorInput(record.kind, body: &reader)
+                return formerPings.convert(input, of: record.kind).map(RecordingItem.input)
             }
             return nil
         } catch {

@@ -11,8 +11,7 @@
     /// a hint: the actual arrivals count.
     @usableFromInline package var announcedInterval: Int64
     @usableFromInline package var report: Report
-    /// Whether it is from a job: a sender that keeps no numbers from one run to the next, and repeats what does not get through. The
-    /// detector ignores its incarnation, sequence, and send time.
+    /// Whether the frame is the ping of a job. The detector does not read this flag: give it such a frame as a `JobPing`.
     @usableFromInline package var isPing = false
 
     /// What a message says of its node.

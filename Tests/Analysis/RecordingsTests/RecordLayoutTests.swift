@@ -24,7 +24,7 @@ import Testing
         golden.add("clock", clock.bytes)
         try golden.check()
         let pinned = Set(try DetectorInput.specimens().map(\.kind))
-        let others: Set<RecordKind> = [.header, .checkpoint, .names, .clock, .disconnection]
+        let others: Set<RecordKind> = [.header, .checkpoint, .names, .clock, .disconnection, .pingDetails, .runStart]
         #expect(pinned.union(others) == Set(RecordKind.allCases), "every kind of input has a specimen")
     }
 }
@@ -37,10 +37,9 @@ extension DetectorInput {
         case .heartbeats: .heartbeats
         case .advance: .advance
         case .commonCause: .commonCause
-        case .pingDetails: .pingDetails
+        case .ping: .ping
         case .absence: .absence
         case .sharedJob: .sharedJob
-        case .runStart: .runStart
         case .wallOffset: .wallOffset
         case .ignoredSilence: .ignoredSilence
         case .timestampUncertainty: .timestampUncertainty

@@ -29,6 +29,8 @@ import Testing
         let entries = try GoldenEntry.all(in: "records.txt", of: release)
         var specimens = try DetectorInput.specimens().filter { if case .sharedJob = $0 { format >= 10 } else { true } }
         specimens.removeAll { if case .absence = $0 { format < 12 } else { false } }
+        // These releases pinned only the details of that ping. Without its heartbeat they are no input.
+        specimens.removeAll { if case .ping(let ping, _) = $0 { ping.report == .failed } else { false } }
         if format < 8 { specimens = try specimens.compactMap(format == 5 ? \.inFormat5 : \.inFormat7) }
         let inputs = specimens.map(RecordingItem.input)
         let (first, last): (RecordingItem, RecordingItem) = (
@@ -42,7 +44,7 @@ import Testing
 extension DetectorInput {
     fileprivate var inFormat7: DetectorInput? {
         switch self {
-        case .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob, .absence: nil
+        case .commonCause, .ping, .wallOffset, .sharedJob, .absence: nil
         default: self
         }
     }
@@ -50,7 +52,7 @@ extension DetectorInput {
     /// Nil if that format has no such record.
     fileprivate var inFormat5: DetectorInput? {
         switch self {
-        case .refusal, .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob, .absence: nil
+        case .refusal, .commonCause, .ping, .wallOffset, .sharedJob, .absence: nil
         case .formerRules(let recovery, let hold): .formerRules(recovery, hold?.inFormat5)
         case .rules(let table, let now):
             .rules(RuleTable(table.all.inFormat5, groups: table.groups.mapValues(\.inFormat5)), at: now)

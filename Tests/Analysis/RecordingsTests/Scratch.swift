@@ -88,8 +88,8 @@ extension DetectorInput {
                 at: instant(6_013)),
             .refusal(DiscardedHeartbeats(count: 3, outcome: .keyNotValid), of: key, at: instant(6_014)),
             .commonCause([key, NodeKey(rawValue: 7)], at: instant(6_015)), .backlog(false),
-            .pingDetails(try detailsOfPing(), of: key, at: instant(6_016)),
-            .runStart(PingDetails(), of: key, at: instant(6_017)),
+            .ping(JobPing(.failed, of: key, try detailsOfPing()), at: instant(6_016)),
+            .ping(JobPing(.started, of: key), at: instant(6_017)),
         ] + sharedJobs(of: key).map { .sharedJob($0, of: key, at: instant(6_017)) } + [
             .absence(key, for: .seconds(600), at: instant(6_017)),
             .wallOffset(-9, at: instant(6_018)),
@@ -99,9 +99,7 @@ extension DetectorInput {
     private static func sharedJobs(of key: NodeKey) -> [SharedJob] {
         var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), seed: 1))
         var events: [Event] = []
-        var ping = Heartbeat(key: key, sequence: 0)
-        ping.isPing = true
-        detector.apply(.heartbeats([ping], at: Instant(nanoseconds: 1)), into: &events)
+        detector.apply(.ping(JobPing(.succeeded, of: key), at: Instant(nanoseconds: 1)), into: &events)
         return [detector.inspector.sharedJob(of: key)].compactMap(\.self)
     }
 

@@ -37,8 +37,7 @@ extension Detector {
         case .refusal(let heartbeats, let key, _): nodes.noteRefused(heartbeats, of: key)
         case .commonCause(let keys, _):
             for slot in keys.compactMap({ nodes.slot(of: $0) }) { nodes[verdictsOf: slot].noteKnownCause() }
-        case .pingDetails(let details, let key, _): nextPing = (key, details)
-        case .runStart(let details, let key, let now): applyStart(details, of: key, at: now, into: &events)
+        case .ping(let ping, let now): receive(ping, at: now, into: &events)
         case .sharedJob(let job, let key, let now): adopt(job, of: key, at: now, into: &events)
         case .wallOffset(let offset, let now): setWallOffset(offset, at: now)
         }
@@ -72,7 +71,7 @@ extension Detector {
         nodes.replace(rules)
         guard rules.differsInTimes(from: before) else { return }
         for slot in nodes.slots where nodes.isInUse(slot) {
-            let terms = nodes[slot].isJob ? nodes.coldStates[slot].job?.terms : nil
+            let terms = nodes.coldStates[slot].job?.terms
             applyRules(to: slot, at: now)
             jobs.retractSuspicion(slot, formerTerms: terms, in: &nodes, clocks: &clocks, at: now, into: &events)
         }
@@ -81,16 +80,5 @@ extension Detector {
     mutating func applyRules(to slot: Int, at now: Instant) {
         if jobs.configure(slot, in: &nodes, at: now) { return clocks.jobChanged(slot, in: nodes, at: now) }
         clocks.settingsChanged(slot, in: nodes, at: now)
-    }
-
-    /// For jobs, a time that the wall clock skips is a downtime, as after the machine was suspended.
-    private mutating func setWallOffset(_ offset: Int64, at now: Instant) {
-        let before = nodes.wallTime(of: now)
-        nodes.settings.wallOffset = offset
-        guard nodes.wallTime(of: now).subtractingSaturated(before).magnitude > 1_000_000_000 else { return }
-        for slot in nodes.slots where nodes.followsJob(slot) {
-            jobs.endDowntime(slot, from: before, to: now, in: &nodes)
-            clocks.jobChanged(slot, in: nodes, at: now)
-        }
     }
 }

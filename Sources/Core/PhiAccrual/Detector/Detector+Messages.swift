@@ -1,4 +1,4 @@
-// What nodes send: heartbeats, goodbyes, pings, and reports of failures.
+// What nodes send: heartbeats, goodbyes, and reports of failures.
 
 extension Detector {
     /// Does what `apply` would do, if the heartbeat changes only the model and the clock. Otherwise it does nothing and returns false.
@@ -18,10 +18,8 @@ extension Detector {
     }
 
     mutating func apply(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
-        defer { if heartbeat.isPing { nextPing = nil } }
         if heartbeat.isLeaving, nodes.slot(of: heartbeat.key) == nil { return .unknownGoodbye }
         guard let slot = findOrAdd(heartbeat.key, at: now, into: &events) else { return .tooManyNodes }
-        if heartbeat.isPing { return applyPing(heartbeat, slot, at: now, into: &events) }
         let order = nodes.order(of: heartbeat, slot)
         if heartbeat.report == .failed {
             guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else {
@@ -59,11 +57,27 @@ extension Detector {
         return order
     }
 
-    private mutating func accept(
+    mutating func accept(
         _ heartbeat: Heartbeat, _ slot: Int, at now: Instant, isTakeover: Bool = false, into events: inout [Event]
     ) -> HeartbeatOutcome {
         let node = nodes[slot]
         let isSameSender = !isTakeover && node.hasSameSender(as: heartbeat)
+        let comeback = beginHearing(heartbeat, slot, isSameSender: isSameSender, at: now)
+        if isSameSender {
+            learner.learn(heartbeat, slot, isHeld: holds.covers(node), in: &nodes, clocks: clocks, at: now)
+            budgets.update(slot, in: &nodes, at: now, into: &events)
+        } else {
+            beginSender(heartbeat, slot, at: now, into: &events)
+        }
+        finishHearing(heartbeat, slot, comeback, at: now, into: &events)
+        return .fresh
+    }
+
+    /// Notes what was true in the silence that a sign of life ends. Learn from that silence next, and then call `finishHearing`.
+    @inline(__always) mutating func beginHearing(
+        _ heartbeat: Heartbeat, _ slot: Int, isSameSender: Bool, at now: Instant
+    ) -> Comeback? {
+        let node = nodes[slot]
         var comeback: Comeback?
         if !node.state.isTrusted || heartbeat.isLeaving {
             comeback = Comeback(heartbeat, slot, isSameSender: isSameSender, in: &nodes, clocks: clocks, at: now)
@@ -72,15 +86,13 @@ extension Detector {
             nodes.noteAbsence(before: heartbeat, slot, clocks: clocks, disturbedUntil: learner.disturbedUntil, at: now)
         }
         if node.state.phase == .new { nodes.beginLife(slot) }
-        if isSameSender {
-            learner.learn(heartbeat, slot, isHeld: holds.covers(node), in: &nodes, clocks: clocks, at: now)
-        } else if !heartbeat.isPing {
-            beginSender(heartbeat, slot, at: now, into: &events)
-        } else if !heartbeat.isLeaving {
-            let details = details(of: heartbeat)
-            events += jobs.succeed(slot, details, isHeld: holds.covers(node), in: &nodes, clocks: clocks, at: now)
-        }
-        if isSameSender || heartbeat.isPing { budgets.update(slot, in: &nodes, at: now, into: &events) }
+        return comeback
+    }
+
+    /// Changes the verdicts, and begins the next silence.
+    @inline(__always) mutating func finishHearing(
+        _ heartbeat: Heartbeat, _ slot: Int, _ comeback: Comeback?, at now: Instant, into events: inout [Event]
+    ) {
         if nodes[slot].flags.contains(.closed) {
             closings.noteReturn(slot, in: nodes, disturbedUntil: learner.disturbedUntil, at: now)
         }
@@ -88,8 +100,7 @@ extension Detector {
         nodes.record(heartbeat, slot, at: now)
         comeback?.complete(in: &nodes, clocks: clocks, into: &events)
         clocks.heard(slot, in: nodes, at: now)
-        if node.isPaused, nodes.countPausedHeartbeat(slot) { resume(heartbeat.key, at: now, into: &events) }
-        return .fresh
+        if nodes[slot].isPaused, nodes.countPausedHeartbeat(slot) { resume(heartbeat.key, at: now, into: &events) }
     }
 
     /// The first heartbeat of a node, after its goodbye or its restart, or of a former job.
@@ -97,7 +108,7 @@ extension Detector {
         _ heartbeat: Heartbeat, _ slot: Int, at now: Instant, into events: inout [Event]
     ) {
         let node = nodes[slot]
-        if node.isJob { jobs.remove(slot, in: &nodes) }
+        jobs.remove(slot, in: &nodes)
         if node.isRestarted(by: heartbeat) {
             if let disproof = holds.disproof(byRestartOf: slot, in: fleet, at: now) {
                 nodes.coldStates[slot].disprovedHold = disproof
@@ -118,7 +129,7 @@ extension Detector {
     ///
     /// The report is evidence of its own and no arrival: the deadlines of the other levels stay, and nothing is learned from it. Holds
     /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
-    @inline(never) private mutating func applyFailure(_ slot: Int, at now: Instant, into events: inout [Event]) {
+    @inline(never) mutating func applyFailure(_ slot: Int, at now: Instant, into events: inout [Event]) {
         let node = nodes[slot]
         nodes[verdictsOf: slot].noteFailure(at: now)
         guard !node.isPaused else { return nodes.coldStates[slot].wasAwayInPause = true }
@@ -133,58 +144,5 @@ extension Detector {
         nodes[verdictsOf: slot].noteKnownCause()
         if isUnknown || nodes[slot].state != node.state { clocks.failureReported(slot, in: nodes, at: now) }
         change.emit(in: &nodes, clocks: clocks, into: &events)
-    }
-
-    private func details(of ping: Heartbeat) -> PingDetails {
-        var details = PingDetails()
-        if let nextPing, nextPing.key == ping.key { details = nextPing.details }
-        if ping.announcedInterval > 0 { details.terms.every = ping.announcedInterval }
-        return details
-    }
-
-    @inline(never) private mutating func applyPing(
-        _ ping: Heartbeat, _ slot: Int, at now: Instant, into events: inout [Event]
-    ) -> HeartbeatOutcome {
-        let node = nodes[slot]
-        if ping.report == .failed {
-            jobs.fail(slot, details(of: ping), in: &nodes, at: now)
-            clocks.jobChanged(slot, in: nodes, at: now)
-            applyFailure(slot, at: now, into: &events)
-            return .failureReport
-        }
-        guard ping.report == .alive, jobs.staysNode(slot, despite: details(of: ping).terms, in: nodes) else {
-            return accept(node.numbered(ping), slot, at: now, into: &events)
-        }
-        // The ping counts as one sign of life. It takes no number from the node's sender, and neither gap beside it is learned.
-        nodes[slot].flags.insert(.exempt)
-        let outcome = accept(node.heartbeat(inPlaceOf: ping), slot, at: now, into: &events)
-        nodes[slot].flags.insert(.exempt)
-        nodes[slot].sequence = node.sequence
-        return outcome
-    }
-
-    /// Takes a job over from another detector. It is ignored for a node that sends numbered heartbeats.
-    mutating func adopt(_ shared: SharedJob, of key: NodeKey, at now: Instant, into events: inout [Event]) {
-        guard let slot = nodes.slot(of: key), nodes[slot].isJob || !nodes[slot].state.isWatched else { return }
-        let before = nodes[slot].state
-        jobs.adopt(shared, slot, in: &nodes, clocks: &clocks, at: now)
-        if shared.isSuspected, !shared.job.hasFailed, before == NodeState() {
-            nodes.suspect(slot, 0, because: .timeout, at: now, into: &events)
-            clocks.failureReported(slot, in: nodes, at: now)
-        }
-        emitChanges(slot, since: before, at: now, into: &events)
-        if shared.job.hasFailed { applyFailure(slot, at: now, into: &events) }
-        if clocks.armedInstant(of: slot) <= now, !nodes[slot].isPaused {
-            handleDeadline(now, slot, ownLate: .zero, into: &events)
-        }
-    }
-
-    /// Begins a run. It is ignored for a node that sends numbered heartbeats.
-    mutating func applyStart(_ details: PingDetails, of key: NodeKey, at now: Instant, into events: inout [Event]) {
-        guard let slot = nodes.slot(of: key), nodes[slot].isJob || !nodes[slot].state.isWatched else { return }
-        let before = nodes[slot].state
-        jobs.start(slot, details, in: &nodes, at: now)
-        clocks.jobChanged(slot, in: nodes, at: now)
-        emitChanges(slot, since: before, at: now, into: &events)
     }
 }

@@ -30,17 +30,24 @@ extension Detector {
     package mutating func replay(
         _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]
     ) -> ReplayedHeartbeat? {
-        var replayed = ReplayedHeartbeat()
         let known = nodes.slot(of: heartbeat.key)
-        if let slot = known {
-            replayed.previousDeadline = clocks.shownDeadline(slot, level, in: nodes)
-            if nodes[slot].state.isWatched { replayed.phi = phi(ofSlot: slot, at: now, isExact: needsEveryPhi) }
-            if needsEveryPhi, replayed.phi != nil { replayed.thresholdPhi = nodes.thresholdPhi(slot, level) }
-        }
+        var replayed = stateBeforeArrival(known, level, needsEveryPhi: needsEveryPhi, at: now)
         guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
         // Not `??`, whose closure would copy the detector.
         guard let slot = known == nil ? nodes.slot(of: heartbeat.key) : known else { return replayed }
         replayed.deadline = clocks.shownDeadline(slot, level, in: nodes)
+        return replayed
+    }
+
+    /// - Parameter slot: Nil for a new node.
+    @inline(__always) mutating func stateBeforeArrival(_ slot: Int?, _ level: Int, needsEveryPhi: Bool, at now: Instant)
+        -> ReplayedHeartbeat
+    {
+        var replayed = ReplayedHeartbeat()
+        guard let slot else { return replayed }
+        replayed.previousDeadline = clocks.shownDeadline(slot, level, in: nodes)
+        if nodes[slot].state.isWatched { replayed.phi = phi(ofSlot: slot, at: now, isExact: needsEveryPhi) }
+        if needsEveryPhi, replayed.phi != nil { replayed.thresholdPhi = nodes.thresholdPhi(slot, level) }
         return replayed
     }
 

@@ -17,8 +17,6 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     package internal(set) var stepCount: UInt64 = 0
     /// Of the nodes that were heard since `dequeueShortestInterval`. No verdict depends on it.
     private var shortestInterval = Int64.max  // ns
-    /// What the next input, a ping, says beyond its heartbeat.
-    var nextPing: (key: NodeKey, details: PingDetails)?
     var policyChange = PolicyChangeProgress()
     var clocks: SilenceClocks
     var learner = Learner()
@@ -114,12 +112,16 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     {
         let isRoutine = acceptRoutine(heartbeat, slot, at: now, into: &events)
         let outcome = isRoutine ? .fresh : apply(heartbeat, at: now, into: &events)
+        count(outcome, slot, at: now)
+        return outcome
+    }
+
+    @inline(__always) mutating func count(_ outcome: HeartbeatOutcome, _ slot: Int?, at now: Instant) {
         heartbeatCounts.count(outcome)
         if outcome == .fresh, let slot {
             let timeout = clocks.armedInstant(of: slot).nanoseconds.subtractingSaturated(now.nanoseconds)
             shortestInterval = min(shortestInterval, nodes.models[slot].expectedGap ?? .max, timeout)
         }
-        return outcome
     }
 
     /// The shortest interval or timeout of the nodes that were heard since the last call, in nanoseconds.

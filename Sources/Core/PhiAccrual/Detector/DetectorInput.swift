@@ -32,10 +32,7 @@ package enum DetectorInput: Hashable, Sendable {
     case refusal(DiscardedHeartbeats, of: NodeKey, at: Instant)
     /// Nodes that are down together with their domain or their parent, so that their present silence is not learned.
     case commonCause([NodeKey], at: Instant)
-    /// What the ping in the next input says beyond its heartbeat.
-    case pingDetails(PingDetails, of: NodeKey, at: Instant)
-    /// A job has begun a run.
-    case runStart(PingDetails, of: NodeKey, at: Instant)
+    case ping(JobPing, at: Instant)
     /// What another detector of the cluster knows of a job.
     indirect case sharedJob(SharedJob, of: NodeKey, at: Instant)
     /// What turns an instant into Unix nanoseconds from now on.
@@ -48,7 +45,7 @@ package enum DetectorInput: Hashable, Sendable {
             .heartbeats(_, let now), .advance(let now), .policies(_, _, let now), .pause(_, _, _, _, let now),
             .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
             .peerAnswer(_, let now), .refusal(_, _, let now), .commonCause(_, let now),
-            .pingDetails(_, _, let now), .runStart(_, _, let now), .wallOffset(_, let now), .sharedJob(_, _, let now),
+            .ping(_, let now), .wallOffset(_, let now), .sharedJob(_, _, let now),
             .absence(_, _, let now):
             now
         case .ignoredSilence(let start, _): start

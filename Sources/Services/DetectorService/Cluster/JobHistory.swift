@@ -88,14 +88,8 @@ extension WatchedFleet {
         var hasLeft = false
         for entry in history.pings {
             let time = min(entry.time, present)
-            let details = details(of: entry.ping, at: now)
             job = job ?? SharedJob(configured: terms, at: time)
-            switch entry.ping.report {
-            case .started: job?.start(details, at: time)
-            case .failed: job?.fail(details, at: time)
-            case .alive: job?.succeed(details, at: time, followsGoodbye: hasLeft)
-            case .leaving: job?.leave()
-            }
+            job?.apply(input(for: entry.ping, at: now), at: time, followsGoodbye: hasLeft)
             hasLeft = entry.ping.report == .leaving
         }
         return hasLeft ? nil : job

@@ -13,15 +13,12 @@ extension WatchedFleet {
     /// - Precondition: The ping's node is announced.
     mutating func receive(_ ping: Ping, at now: Instant) {
         let key = ping.node.key
-        let details = details(of: ping, at: now)
-        guard let heartbeat = ping.heartbeat else { return apply(.runStart(details, of: key, at: now)) }
+        let input = input(for: ping, at: now)
         if let reason = ping.reason {
             reportUnlessSuspicionWill(reason, output: ping.output, of: key, at: now)
             note(reason, at: now)
         }
-        apply(.pingDetails(details, of: key, at: now))
-        let batch: InlineArray<1, Heartbeat> = [heartbeat]
-        receive(batch.span, at: now)
+        apply(.ping(input, at: now))
     }
 
     /// A ping whose options cannot be used still counts.
@@ -29,7 +26,7 @@ extension WatchedFleet {
         report(.invalidJobOptions(problem), of: node, labels: labels[node])
     }
 
-    mutating func details(of ping: Ping, at now: Instant) -> PingDetails {
+    mutating func input(for ping: Ping, at now: Instant) -> JobPing {
         let node = ping.node.identity
         let time = civilTime(of: now).unixNanoseconds
         var details = PingDetails()
@@ -44,7 +41,7 @@ extension WatchedFleet {
         details.reason = ping.reason?.text ?? ""
         details.runID = ping.options.runNumber
         details.output = ping.output
-        return details
+        return ping.heartbeat.map { JobPing(inFormOf: $0, details) } ?? JobPing(.started, of: ping.node.key, details)
     }
 
     /// A node that is suspected or paused already gets no transition that could quote the reason, so it gets a notice.

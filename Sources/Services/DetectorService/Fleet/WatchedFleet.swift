@@ -46,7 +46,13 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func apply(_ input: DetectorInput) {
         let count = events.count
         recorded.apply(input, into: &events)
-        if case .heartbeats(_, let now) = input { noteReturns(inEventsFrom: count, at: now) }
+        switch input {
+        case .ping(let ping, _) where ping.report == .started: break
+        case .heartbeats(_, let now), .ping(_, let now):
+            noteReturns(inEventsFrom: count, at: now)
+            noteGoodbyes(inEventsFrom: count, at: now)
+        default: break
+        }
     }
     mutating func receive(_ batch: Span<Heartbeat>, at now: Instant) {
         let count = events.count

@@ -23,6 +23,8 @@ struct HeartbeatIntake: ~Copyable {
     private var publishers: PublisherGate?
     private var refused = RefusedHeartbeats()
     private var heartbeats: [Heartbeat] = []
+    /// Whether some frames in `heartbeats` are pings in the compact form.
+    private var hasNamelessPings = false
     /// Announcements in the present batch.
     private var announced = SenderAnnouncements()
     /// The reasons in the present batch that follow a heartbeat of their node.
@@ -122,7 +124,11 @@ struct HeartbeatIntake: ~Copyable {
         }
         for reason in reasons { fleet.note(reason, at: now) }
         reasons.removeAll()
-        if !heartbeats.isEmpty { fleet.receive(heartbeats.span, at: now) }
+        if exchange(&hasNamelessPings, with: false) {
+            for input in DetectorInput.separatingPings(in: heartbeats, at: now) { fleet.apply(input) }
+        } else if !heartbeats.isEmpty {
+            fleet.receive(heartbeats.span, at: now)
+        }
         if !announced.isIdle {
             let changed = announced.after(heartbeats, at: now) { fleet.detector.sender(of: $0) }
             announce(changed, to: &fleet, at: now)
@@ -171,7 +177,10 @@ struct HeartbeatIntake: ~Copyable {
             if heartbeat.isPing, passesToCluster(namelessPing: heartbeat, for: &fleet) { return }
             heartbeats.append(heartbeat)
             if newNodes.isChecking { sources.append(source(at: index)) }
-            if heartbeat.isPing { pinged.append(heartbeat.key) }
+            if heartbeat.isPing {
+                pinged.append(heartbeat.key)
+                hasNamelessPings = true
+            }
             guard announces else { return }
             if let descriptor = message.sourceFileDescriptor {
                 let id = Connections.ConnectionID(socket: index, descriptor: descriptor)

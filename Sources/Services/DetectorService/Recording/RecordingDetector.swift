@@ -31,6 +31,7 @@ struct RecordingDetector<Model: ArrivalModel> {
 
     mutating func apply(_ input: DetectorInput, into events: inout [Event]) {
         record(input)
+        guard followed.isEmpty else { return followed.pass(input, to: &detector, into: &events) }
         detector.apply(input, into: &events)
     }
 

@@ -80,11 +80,7 @@ extension RecentInputs {
         var (detector, followed, events) = (beginning.detector, FollowedNodes(), [Event]())
         followed.follow(key, until: Instant(nanoseconds: .max))
         forEachInput { input in
-            if case .heartbeats(let batch, let now) = input {
-                followed.pass(batch.span, to: &detector, at: now, into: &events)
-            } else {
-                detector.apply(input, into: &events)
-            }
+            followed.pass(input, to: &detector, into: &events)
             events.removeAll(keepingCapacity: true)
         }
         return followed[key] ?? []

@@ -37,7 +37,6 @@ struct HistoryGenerator {
         for (number, group) in ["web", "web", "web", "web", "db", "jobs", "jobs"].enumerated() {
             let identity = try NodeIdentity(group: group, name: "\(number)")
             var first = Heartbeat(key: NodeKey(rawValue: UInt64(number + 1)), incarnation: 1, sequence: 0)
-            first.isPing = group == "jobs"
             if group == "web" { first.announcedInterval = Self.interval.nanoseconds }
             senders.append(Sender(identity: identity, last: first, isSilent: chance(0.2), isShortLived: chance(0.1)))
         }
@@ -92,10 +91,9 @@ struct HistoryGenerator {
             let heartbeat = Heartbeat(key: key, incarnation: 0, sequence: UInt32(1_000_000 - steps.count))
             append(.heartbeats([heartbeat], at: now))
         case .runStart where !sender.isJob && sender.isWatched(at: now):
-            append(.runStart(Self.details, of: key, at: now))
+            append(.ping(JobPing(.started, of: key, Self.details), at: now))
         case .failure: send(.failed, from: index)
-        case .pingDetails: append(.pingDetails(Self.details, of: key, at: now))
-        case .runStart: append(.runStart(Self.details, of: job, at: now))
+        case .runStart: append(.ping(JobPing(.started, of: job, Self.details), at: now))
         case .refusal: append(.refusal(DiscardedHeartbeats(count: 1, outcome: .keyNotValid), of: key, at: now))
         case .closing: append(.closing(ClosedConnection(nodes: [key], isShared: chance(0.2)), at: now))
         case .peerAnswer:
@@ -138,8 +136,9 @@ struct HistoryGenerator {
         let announcement = DetectorInput.announcement(sender.identity, sender.last.key, at: now)
         let isNameLate = sender.identity.group == "db"
         if !isNameLate { append(announcement) }
-        if sender.isJob { append(.pingDetails(Self.details, of: sender.last.key, at: now)) }
-        append(.heartbeats([sender.last], at: now))
+        append(
+            sender.isJob
+                ? .ping(JobPing(inFormOf: sender.last, Self.details), at: now) : .heartbeats([sender.last], at: now))
         if isNameLate { append(announcement) }
     }
 

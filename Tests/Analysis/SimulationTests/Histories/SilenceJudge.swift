@@ -125,7 +125,9 @@ struct SilenceJudge {
         case .input(.forgetting): life = Life()
         case .input(.heartbeats) where step.subject.kind == .contender: silence.contenders += 1
         case .input(.heartbeats(let batch, let now)): note(batch[0].report, at: now.seconds)
-        case .input(.runStart(_, _, let now)):
+        case .input(.ping(let ping, let now)) where ping.report != .started:
+            note([.failed: .failed, .leaving: .leaving][ping.report] ?? .alive, at: now.seconds)
+        case .input(.ping(_, let now)):
             guard sender.isJob, life.presence != .unknown, !silence.kinds.contains(.runStart) else { return }
             silence.awaitedSince = now.seconds
             if !life.isSuspected[0] { life.presence = .heard }

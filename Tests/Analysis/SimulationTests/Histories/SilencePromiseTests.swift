@@ -6,7 +6,7 @@ import Testing
     /// In these, a node without an interval gets its name, and with it a policy, only after its heartbeat.
     private static let keptSeeds: [UInt64] = [531, 1510]
 
-    @Test(arguments: Set(historySeeds(60, quickly: 12) + keptSeeds).sorted())
+    @Test(arguments: Set(historySeeds(200, quickly: 12) + keptSeeds).sorted())
     func `keeps its promises about silence`(seed: UInt64) throws {
         for (node, breach) in try JudgedHistory(HistoryGenerator(seed: seed)).breaches {
             Issue.record("\(node): \(breach.promise.rawValue): \(breach.details)")
@@ -15,7 +15,7 @@ import Testing
 
     @Test func `meets each pair of kinds of steps in one silence`() throws {
         var meetings: Set<Set<Step.Kind>> = []
-        for seed in 0..<60 as Range<UInt64> {
+        for seed in 0..<200 as Range<UInt64> {
             meetings.formUnion(try JudgedHistory(HistoryGenerator(seed: seed)).meetings)
         }
         for kind in Step.Kind.allCases {

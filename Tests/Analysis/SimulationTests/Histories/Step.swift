@@ -9,7 +9,7 @@ enum Step {
     /// A new case of `DetectorInput` does not compile until it has a kind, and a new kind not until `HistoryGenerator` makes it.
     enum Kind: CaseIterable {
         case announcement, expectation, noExpectation, forgetting, absence
-        case heartbeat, goodbye, failure, pingDetails, runStart, refusal, contender
+        case heartbeat, goodbye, failure, runStart, refusal, contender
         case closing, peerAnswer, commonCause
         case policies, rules, formerRules, pause, resumption
         case advance, ignoredSilence, timestampUncertainty, backlog, wallOffset, restart
@@ -25,8 +25,8 @@ enum Step {
         case .absence(let key, _, _): (.absence, [key])
         case .forgetting(let key, _): (.forgetting, [key])
         case .heartbeats(let batch, _): (Self.kind(of: batch[0]), batch.map(\.key))
-        case .pingDetails(_, let key, _), .sharedJob(_, let key, _): (.pingDetails, [key])
-        case .runStart(_, let key, _): (.runStart, [key])
+        case .sharedJob(_, let key, _): (.heartbeat, [key])
+        case .ping(let ping, _): (Self.kind(of: ping), [ping.key])
         case .refusal(_, let key, _): (.refusal, [key])
         case .closing(let connection, _): (.closing, connection.nodes)
         case .peerAnswer(let answer, _): (.peerAnswer, [answer.node])
@@ -41,6 +41,15 @@ enum Step {
         case .timestampUncertainty: (.timestampUncertainty, [])
         case .backlog: (.backlog, [])
         case .wallOffset: (.wallOffset, [])
+        }
+    }
+
+    private static func kind(of ping: JobPing) -> Kind {
+        switch ping.report {
+        case .started: .runStart
+        case .succeeded: .heartbeat
+        case .leaving: .goodbye
+        case .failed: .failure
         }
     }
 

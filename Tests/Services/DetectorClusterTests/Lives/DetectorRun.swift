@@ -77,7 +77,7 @@ final class DetectorRun {
         {
             _ = fleet.announce(announcement, at: now)
         }
-        apply(.heartbeats([heartbeat], at: now))
+        for input in DetectorInput.separatingPings(in: [heartbeat], at: now) { apply(input) }
     }
 
     func receive(_ ping: Ping, at now: Instant) { _ = Self.admit(ping, to: &fleet, at: now) }

@@ -46,7 +46,9 @@ struct PersistedFleet {
             var events: [Event] = []
             for (node, heartbeat) in tick() {
                 detector.announce(node, key: heartbeat.key, at: now, into: &events)
-                detector.receive(heartbeat, at: now, into: &events)
+                for input in DetectorInput.separatingPings(in: [heartbeat], at: now) {
+                    detector.apply(input, into: &events)
+                }
             }
             detector.advance(to: now, into: &events)
             for case .transition(let change) in events {

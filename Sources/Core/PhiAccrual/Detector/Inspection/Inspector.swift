@@ -72,7 +72,7 @@ package struct Inspector<Model: ArrivalModel> {
 
     /// Why the timeout of the node's first level is well above its minimum; nil if it is not. It may take a few milliseconds.
     package func longTimeout(of key: NodeKey) -> LongTimeout? {
-        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob else { return nil }
+        guard let slot = nodes.slot(of: key), nodes[slot].sendsHeartbeats else { return nil }
         let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
         let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
         return nodes.models[slot].longTimeout(thresholds.span, levelStates)
@@ -80,7 +80,7 @@ package struct Inspector<Model: ArrivalModel> {
 
     /// The changes of pace, the phases, and the recurring stalls that were learned of the node.
     package func lessons(of key: NodeKey) -> [Lesson] {
-        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob,
+        guard let slot = nodes.slot(of: key), nodes[slot].sendsHeartbeats,
             let timeout = nodes.timeout(slot, 0)
         else { return [] }
         return nodes.models[slot].lessons(under: nodes.threshold(slot, 0), timeout: timeout)

@@ -8,15 +8,15 @@ struct JobKeeper {
     /// mistake must not make it one. It becomes a job after a goodbye, or if all levels suspect it and the ping says when runs are due.
     func staysNode<Model>(_ slot: Int, despite terms: JobTerms, in nodes: NodeTable<Model>) -> Bool {
         let node = nodes[slot]
-        guard !node.isJob, node.state.isWatched, nodes.models[slot].expectedGap != nil else { return false }
+        guard node.sendsHeartbeats, nodes.models[slot].expectedGap != nil else { return false }
         return !terms.hasTiming || !node.state.isSuspected(atLevel: nodes.levelCount - 1)
     }
 
     // MARK: Runs
 
     /// A start is no success, so it ends no suspicion.
-    func start<Model>(_ slot: Int, _ details: PingDetails, in nodes: inout NodeTable<Model>, at now: Instant) {
-        change(slot, in: &nodes, at: now) { job, time in job.start(details, at: time) }
+    func start<Model>(_ slot: Int, _ ping: JobPing, in nodes: inout NodeTable<Model>, at now: Instant) {
+        change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
         guard !nodes[slot].state.isWatched, !nodes[slot].state.isSuspectedAnywhere else { return }
         nodes.beginLife(slot)
         nodes[slot].lastArrival = now.nanoseconds
@@ -27,16 +27,16 @@ struct JobKeeper {
     }
 
     /// A new node becomes a job, because a job that fails from its first run on must be kept until its next one.
-    func fail<Model>(_ slot: Int, _ details: PingDetails, in nodes: inout NodeTable<Model>, at now: Instant) {
+    func fail<Model>(_ slot: Int, _ ping: JobPing, in nodes: inout NodeTable<Model>, at now: Instant) {
         guard nodes[slot].isJob || nodes[slot].state.phase == .new else { return }
-        change(slot, in: &nodes, at: now) { job, time in job.fail(details, at: time) }
+        change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
     }
 
     /// The model learns only usual gaps, for policies of the job's group or name.
     /// - Precondition: The ping is not recorded yet.
     /// - Returns: Notices of what the run has shown.
     func succeed<Model>(
-        _ slot: Int, _ details: PingDetails, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+        _ slot: Int, _ ping: JobPing, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
         at now: Instant
     ) -> [Event] {
         let node = nodes[slot]
@@ -45,7 +45,7 @@ struct JobKeeper {
         let isFirstSuccess = nodes.coldStates[slot].job?.hasSucceeded == false
         var finding: JobFinding?
         let keepsModel = change(slot, in: &nodes, at: now) { job, time in
-            finding = job.succeed(details, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
+            finding = job.apply(ping, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
         }
         let period = nodes.coldStates[slot].job?.period
         let isUsual = period.map { Rhythm.usualGaps.contains(Double(gap) / Double($0)) } ?? false
@@ -77,7 +77,7 @@ struct JobKeeper {
     func endPause<Model>(_ pause: Pause, _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
         guard nodes.followsJob(slot) else { return }
         let start = pause.began.map(nodes.wallTime) ?? .min
-        let timeout = JobTimeout(slot, 0, in: nodes)?.time ?? Allowance.withoutInterval(atLevel: 0, isJob: true)
+        let timeout = JobTimeout(slot, 0, in: nodes)?.time ?? JobTimeout.withoutInterval(atLevel: 0)
         change(slot, in: &nodes, at: now) { job, time in job.endPause(from: start, to: time, timeout: timeout) }
     }
 
@@ -151,6 +151,7 @@ struct JobKeeper {
 
     /// The node sends numbered heartbeats from now on.
     func remove<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
+        guard nodes[slot].isJob else { return }
         nodes[slot].isJob = false
         nodes.coldStates[slot].job = nil
         nodes.forgetModel(slot)

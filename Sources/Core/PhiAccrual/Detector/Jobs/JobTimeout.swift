@@ -34,7 +34,7 @@ struct JobTimeout {
         }
         switch rule {
         case .ofPolicy: time = timeoutOfPolicy(level)
-        case .unknown: bound = .time(Allowance.withoutInterval(atLevel: level, isJob: true))
+        case .unknown: bound = .time(Self.withoutInterval(atLevel: level))
         case .own(let own):
             time = own
             bound = .time(max(1, own))
@@ -48,6 +48,9 @@ struct JobTimeout {
     var ownPolicy: PolicyTable.EffectivePolicy? {
         bound.map { PolicyTable.EffectivePolicy(policy: Policy(.timeout($0)), origin: Origin(.job)) }
     }
+
+    /// The timeout of a job whose interval is unknown, in nanoseconds. Each later level waits twice as long as the one before.
+    static func withoutInterval(atLevel level: Int) -> Int64 { Job.longestInterval << Int64(level) }
 
     private static func rule(
         of job: Job, _ level: Int, under policies: [PolicyTable.EffectivePolicy], yieldsToGroup: Bool,
@@ -63,7 +66,7 @@ struct JobTimeout {
         if policyDecides(level) { return .ofPolicy }
         let isPlain = if case .timeout = policies[0].policy.rule { true } else { false }
         var own = isPlain ? Rule.ofPolicy : .unknown
-        var limit = Allowance.withoutInterval(atLevel: level, isJob: true)
+        var limit = Self.withoutInterval(atLevel: level)
         if let deadline = job.deadline, level == 0 || job.period != nil {
             let escalation = Int64(saturating: Double(level) * Double(job.period ?? 0))
             limit = deadline.subtractingSaturated(job.since).addingSaturated(escalation)
@@ -79,6 +82,24 @@ struct JobTimeout {
             limit = time
         }
         return own
+    }
+}
+
+extension Allowance {
+    /// All that the clock of a node needs of its job: a deadline, and the cause of the verdict. Nil if no job decides.
+    init?<Model>(ofJob slot: Int, _ level: Int, in nodes: NodeTable<Model>) {
+        // A job reports a failure only once. If it was paused then, the failure takes effect when the pause ends.
+        if level == 0, !nodes[slot].state.isSuspected(atLevel: 0), nodes.hasFailedJob(slot) {
+            self.init(time: .zero, cause: .failureReported)
+            return
+        }
+        guard nodes.followsJob(slot), let job = nodes.coldStates[slot].job else { return nil }
+        // Before a job's first run, no policy has a timeout for it, so all levels follow the job's own deadline.
+        let hasRun = nodes[slot].state.phase != .new
+        let own = hasRun ? nil : job.deadline?.subtractingSaturated(job.since)
+        let timeout = own ?? nodes.timeout(slot, level) ?? JobTimeout.withoutInterval(atLevel: level)
+        let causeOfMiss: Evidence.Cause = hasRun ? .timeout : .joinTimeout
+        self.init(time: .nanoseconds(timeout), cause: job.awaitedRun == nil ? causeOfMiss : .runTimeout)
     }
 }
 

@@ -1,6 +1,6 @@
 import PhiBinaryCoding
 
-/// What a ping says beyond a heartbeat.
+/// What a ping says about its job and its run.
 package struct PingDetails: Hashable, Sendable {
     package var terms = JobTerms()
     /// Why the run failed, in one line.

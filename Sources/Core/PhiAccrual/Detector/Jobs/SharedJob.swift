@@ -31,17 +31,9 @@ package struct SharedJob: Hashable, Sendable {
 
     // MARK: Past pings
 
-    package mutating func start(_ details: PingDetails, at time: Int64) { job.start(details, at: time) }
-    package mutating func fail(_ details: PingDetails, at time: Int64) { job.fail(details, at: time) }
-
-    package mutating func succeed(_ details: PingDetails, at time: Int64, followsGoodbye: Bool) {
-        _ = job.succeed(details, at: time, isDisturbed: followsGoodbye)
-        isSuspected = false
-    }
-
-    package mutating func leave() {
-        job.leave()
-        isSuspected = false
+    package mutating func apply(_ ping: JobPing, at time: Int64, followsGoodbye: Bool) {
+        job.apply(ping, at: time, isDisturbed: followsGoodbye)
+        if ping.report == .succeeded || ping.report == .leaving { isSuspected = false }
     }
 
     /// A time from a clock that was ahead must not postpone the deadline.

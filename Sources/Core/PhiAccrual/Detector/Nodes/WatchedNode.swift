@@ -62,7 +62,7 @@ struct WatchedNode: Sendable {
     @inline(__always) var arrivedAt: Instant { Instant(nanoseconds: lastArrival) }
     @inline(__always) var isPaused: Bool { flags.contains(.paused) }
     /// Whether it streams heartbeats, and is neither suspected nor paused.
-    @inline(__always) var isPlain: Bool { state.isWatched && !state.isSuspectedAnywhere && !isJob && !isPaused }
+    @inline(__always) var isPlain: Bool { sendsHeartbeats && !state.isSuspectedAnywhere && !isPaused }
 
     /// The node's newest heartbeat is this one.
     @inline(__always) mutating func record(_ heartbeat: Heartbeat, at now: Instant) {
@@ -99,9 +99,12 @@ struct WatchedNode: Sendable {
         return ahead > Self.plausibleJump(expectedInterval: expectedInterval) ? .implausibleJump : .fresh
     }
 
+    /// Whether a heartbeat is due in each interval.
+    @inline(__always) var sendsHeartbeats: Bool { state.isWatched && !isJob }
+
     /// Whether a fresh heartbeat comes from the program that sent the newest one.
     @inline(__always) func hasSameSender(as heartbeat: Heartbeat) -> Bool {
-        state.isWatched && !isJob && !heartbeat.isPing && heartbeat.incarnation == incarnation
+        sendsHeartbeats && heartbeat.incarnation == incarnation
     }
 
     /// Whether an accepted heartbeat begins another life of the node.
@@ -124,23 +127,6 @@ struct WatchedNode: Sendable {
         return age < Float(second) && (shortestRestart...second).contains(sent.subtractingSaturated(lastSent))
     }
 
-    /// A ping has no number of its own, so it gets the node's next one.
-    func numbered(_ ping: Heartbeat) -> Heartbeat {
-        var ping = ping
-        ping.incarnation = incarnation
-        ping.sequence = sequence &+ 1
-        ping.sent = nil
-        return ping
-    }
-
-    /// The next heartbeat of a node that is no job.
-    func heartbeat(inPlaceOf ping: Heartbeat) -> Heartbeat {
-        var heartbeat = numbered(ping)
-        heartbeat.isPing = false
-        heartbeat.announcedInterval = Int64(saturating: Double(announcedInterval.value))
-        return heartbeat
-    }
-
     /// Whether a report of a failure counts, although its number does not follow the newest one. A prober may have been away for
     /// days, and its clock or period may have changed. After a goodbye no silence would show that.
     func accepts(_ report: Heartbeat, despite order: HeartbeatOutcome) -> Bool {
@@ -159,7 +145,7 @@ struct WatchedNode: Sendable {
 
     /// Whether this is the next heartbeat of an established and trusted node without any rare condition, and announces nothing new.
     @inline(__always) func isContinued(by heartbeat: Heartbeat) -> Bool {
-        guard key == heartbeat.key.rawValue, heartbeat.report == .alive, !heartbeat.isPing, !isJob else {
+        guard key == heartbeat.key.rawValue, heartbeat.report == .alive, !isJob else {
             return false
         }
         guard state.isTrusted, confirmations >= Self.establishedHeartbeats, flags.isSubset(of: .kept) else {

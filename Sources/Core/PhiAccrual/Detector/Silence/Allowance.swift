@@ -18,14 +18,7 @@ struct Allowance {
         _ slot: Int, _ level: Int, in nodes: NodeTable<Model>, granted: Duration?, announced: Duration?
     ) -> Allowance? {
         let node = nodes[slot]
-        // A job reports a failure only once. If it was paused then, the failure takes effect when the pause ends.
-        if level == 0, !node.state.isSuspected(atLevel: 0), nodes.hasFailedJob(slot) {
-            return Allowance(time: .zero, cause: .failureReported)
-        }
-        if nodes.followsJob(slot), let job = nodes.coldStates[slot].job {
-            let timeout = nodes.timeout(slot, level) ?? withoutInterval(atLevel: level, isJob: true)
-            return of(job, timeout: timeout, hasRun: node.state.phase != .new)
-        }
+        if let ofJob = Allowance(ofJob: slot, level, in: nodes) { return ofJob }
         let isExpected = nodes.isExpected(slot)
         switch node.state.phase {
         case .learning, .trusted:
@@ -47,18 +40,10 @@ struct Allowance {
         }
     }
 
-    /// Before a job's first run, no policy has a timeout for it, so all levels follow the job's own deadline.
-    private static func of(_ job: Job, timeout: Int64, hasRun: Bool) -> Allowance {
-        let own = hasRun ? nil : job.deadline?.subtractingSaturated(job.since)
-        let time = Duration.nanoseconds(own ?? timeout)
-        if job.awaitedRun != nil { return Allowance(time: time, cause: .runTimeout) }
-        return Allowance(time: time, cause: hasRun ? .timeout : .joinTimeout)
-    }
-
     /// The timeout of a node whose interval is unknown, in nanoseconds. Without one, its death would never be found. Each later
     /// level waits twice as long as the one before.
-    @inline(__always) static func withoutInterval(atLevel level: Int, isJob: Bool = false) -> Int64 {
-        (isJob ? Job.longestInterval : 300_000_000_000) << Int64(level)
+    @inline(__always) static func withoutInterval(atLevel level: Int) -> Int64 {
+        300_000_000_000 << Int64(level)
     }
 }
 

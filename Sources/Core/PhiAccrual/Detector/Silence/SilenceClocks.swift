@@ -334,7 +334,7 @@ struct SilenceClocks: Sendable {
             return nil
         }
         assert(!nodes[slot].isPaused, "a paused node is not suspected")
-        if level == 0, nodes[slot].state.isWatched, !nodes[slot].isJob, deadline.cause != .connectionClosed,
+        if level == 0, nodes[slot].sendsHeartbeats, deadline.cause != .connectionClosed,
             self[slot].peers.wait == nil,
             !isConfirmed(slot, in: nodes), let timeout = nodes.timeout(slot, 0)
         {

@@ -38,11 +38,10 @@ struct RunningJob {
 
     mutating func ping(_ report: Heartbeat.Report = .alive, at time: Double) {
         var ping = Heartbeat(key: Self.key, sequence: 0, announcedInterval: Int64(every * 1e9))
-        (ping.report, ping.isPing) = (report, true)
+        ping.report = report
         advance(to: time)
         detector.announce(identity, key: Self.key, at: Self.instant(time), into: &events)
-        detector.apply(.pingDetails(details, of: Self.key, at: Self.instant(time)), into: &events)
-        detector.receive(ping, at: Self.instant(time), into: &events)
+        detector.receive(JobPing(inFormOf: ping, details), at: Self.instant(time), into: &events)
         lastPing = time
     }
 
@@ -51,7 +50,7 @@ struct RunningJob {
         var details = details
         if every > 0 { details.terms.every = Int64(every * 1e9) }
         detector.announce(identity, key: Self.key, at: Self.instant(time), into: &events)
-        detector.apply(.runStart(details, of: Self.key, at: Self.instant(time)), into: &events)
+        detector.apply(.ping(JobPing(.started, of: Self.key, details), at: Self.instant(time)), into: &events)
     }
 
     mutating func apply(_ input: DetectorInput) { detector.apply(input, into: &events) }
