@@ -4,15 +4,15 @@ import PhiHeartbeatProtocol
 extension Delivery {
     /// The first line of a text, which may be all that a phone shows. It says what is down, or back.
     var headline: String {
-        guard messages.count > 1 else {
-            return messages.first.map {
-                $0.lead + ReceiverClock(receiver).localized($0.incident.summary).escapingControls
-            } ?? ""
+        // A recovery must not hide a failure, so the line speaks only of the most urgent phase, and first of the largest incident.
+        let phase = messages.contains { $0.phase == .firing } ? .firing : messages.first?.phase
+        let urgent = messages.filter { $0.phase == phase }.sorted { $0.incident.count > $1.incident.count }
+        guard let first = urgent.first else { return "" }
+        guard urgent.count > 1 else {
+            return first.lead + ReceiverClock(receiver).localized(first.incident.summary).escapingControls
         }
-        // A recovery must not hide a failure, so only the most urgent sort of message is named.
-        let first = messages.first { $0.phase == .firing } ?? messages[0]
-        let named = messages.filter { $0.lead == first.lead }.prefix(3).map(\.incident.gist)
-        let rest = messages.count - named.count
+        let named = urgent.filter { $0.lead == first.lead }.prefix(3).map(\.incident.gist)
+        let rest = urgent.count - named.count
         return first.lead + named.joined(separator: "; ") + (rest > 0 ? "; and \(rest) more" : "")
     }
 }
@@ -26,6 +26,7 @@ extension Message {
         case .firing where isReopened: "No longer paused: "
         case .firing: step == .opened ? "" : "Update: "
         case .silenced: "Paused: "
+        case .ended where incident.endReason == .merged: "Update: "
         case .ended: incident.endReason == .recovered ? "Resolved: " : "Closed: "
         }
     }

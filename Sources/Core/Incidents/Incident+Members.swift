@@ -18,7 +18,9 @@ extension Incident {
         let newest = jobs.sorted { $0.failedRun?.time ?? .distantPast > $1.failedRun?.time ?? .distantPast }
         runs = newest.prefix(Self.maxRuns).map { "\($0.identity): \($0.failedRun?.description ?? "")".escapingControls }
         for member in members where runs.count < Self.maxRuns && kind != .blind && !member.isInSummary {
-            if let failure = member.failure { runs.append("\(member.identity): \(failure)".escapingControls) }
+            if let failure = member.failure, !member.isPaused {
+                runs.append("\(member.identity): \(failure)".escapingControls)
+            }
         }
         outputs = []
         var seen: Set<String> = []

@@ -137,7 +137,8 @@ struct UnstableNodes: Sendable {
         }
         let verb = restarting.contains(slot) ? "restarted" : "was suspected"
         let span = (series.lastChange - series.firstFailure).nanoseconds.seconds.formattedDuration
-        return "\(node) \(verb) \(series.failures) times in \(span)"
+        let cause = fleet[slot].member.failure.map { ": \($0)" } ?? ""
+        return "\(node) \(verb) \(series.failures) times in \(span)\(cause)"
     }
 
     private static func endSummary(of subject: Subject, _ reason: Incident.EndReason) -> String {

@@ -14,6 +14,19 @@ import Testing
         bench.accepted.map { Text($0) }.map { "\($0.headline)\n\($0.details)" }
     }
 
+    @Test func `begins with the largest failure, and counts no recovery as one`() throws {
+        var bench = Bench(.slack)
+        bench.update(.down("a"))
+        bench.run(for: .seconds(1))
+        var delivery = try #require(bench.accepted.first)
+        delivery.messages = [Message(.closed, .down("b").closed()), Message(.opened, .down("a"))]
+        #expect(delivery.headline == "db/a is down")
+        delivery.messages.append(Message(.opened, IncidentState.rack(members).incident))
+        #expect(delivery.headline == "3 nodes with rack=2 are down; db/a is down")
+        delivery.messages = [Message(.closed, .down("b").closed(.merged))]
+        #expect(delivery.headline.hasPrefix("Update: "))
+    }
+
     @Test func `has the cause, the nodes, their labels, the times, the pause, the sender, and a link`() {
         var bench = Bench(.slack)
         var paused = IncidentState.rack(members)

@@ -132,4 +132,10 @@ import Testing
         let error = #expect(throws: InvalidConfiguration.self) { try NotifyFile([.receiver(text)]) }
         #expect(NotifyArgument.isReceiver(text) && !"\(error as Any)".contains("SECRET"))
     }
+
+    @Test func `in a file of its own is not repeated by an error`() {
+        let file = NotifyArgument.file(name: "url", contents: Array("https://a.invalid/SECRET\n".utf8))
+        let error = "\(#expect(throws: InvalidConfiguration.self) { try NotifyFile([file]) } as Any)"
+        #expect(error.contains("KIND=file:url") && !error.contains("SECRET"))
+    }
 }

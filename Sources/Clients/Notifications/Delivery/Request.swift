@@ -7,7 +7,7 @@ struct Delivery: Hashable, Sendable {
     let receiver: Receiver
     let origin: Origin
     /// Empty for a receiver that gets no incidents.
-    let messages: [Message]
+    var messages: [Message]
     /// Whether `--test-notify` has made it up.
     var isTest = false
 

@@ -204,6 +204,7 @@ private struct Mail {
         let subject = incident.subject.escapingControls
         return switch incident.kind {
         case .node: "\(subject) is down"
+        case .domain where subject == "all": "Many nodes are down"
         case .domain: "Outage of \(subject)"
         case .group: "\(subject) has too few nodes"
         case .unstable: "\(subject) is unstable"

@@ -149,6 +149,7 @@ extension ExplainAnswer {
             let isReported = node.cause == Evidence.Cause.failureReported.rawValue
             return ["\(subject) \(isReported ? "was reported as failed" : "is expected"); no heartbeat received yet."]
         }
+        let missing = target == nil ? missing : []
         return [([heard(subject, silence)] + missing).joined(separator: " "), basis]
     }
 
@@ -159,7 +160,7 @@ extension ExplainAnswer {
         guard let interval = node.expectedSeconds?.formattedDuration else {
             return "\(subject) was last heard \(silence) ago."
         }
-        if let target { return "\(subject) was last heard \(silence) ago; \(target) is probed every \(interval)." }
+        if let target { return "\(subject) was last up \(silence) ago; \(target) is probed every \(interval)." }
         return "\(subject) was last heard \(silence) ago; a heartbeat is expected every \(interval)."
     }
 

@@ -55,17 +55,17 @@ function facts({ node, levels: [first], job: runs, elsewhere, address, target })
   ];
   const ago = `${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago`;
   const every = node.expected_seconds == null ? '' : ` every ${duration(node.expected_seconds)}`;
-  const ofProbes = [
+  const ofTarget = [
     `Phi probes ${target}${every}${address ? `, from ${address}` : ''}.`,
-    node.silence_seconds == null ? 'No probe has succeeded yet.' : `A probe last counted as alive ${ago}.`,
+    node.silence_seconds == null ? 'No probe has succeeded yet.' : `It was last up ${ago}.`,
   ];
   const ofSender = [
     node.silence_seconds == null ? 'It was never heard.' : `Last heard ${ago}${address ? `, from ${address}` : ''}.`,
     every && `A heartbeat is expected${every}.`,
   ];
   const heartbeats = [
-    ...(target ? ofProbes : ofSender),
-    first.threshold_seconds != null && `Its timeout is ${duration(first.threshold_seconds)}.`,
+    ...(target ? ofTarget : ofSender),
+    first.threshold_seconds != null && `${target ? 'Without any answer, it is suspected after' : 'Its timeout is'} ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
   ];
   return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats)].filter(Boolean).join(' ');
@@ -82,6 +82,12 @@ async function showSuggestion({ verdicts, levels: [first] }) {
   update($('suggestion'), ...parts, ...notes.map((note) => paragraph(note)));
 }
 
+/** A verdict's own explanation speaks of the heartbeats that the prober sends. */
+function ofProbes(verdict) {
+  if (verdict.failure) return { ...verdict, explanation: `Its probes fail: ${verdict.failure}.` };
+  return ['learning', 'trusted'].includes(verdict.to) ? { ...verdict, explanation: 'Its probes succeed.' } : verdict;
+}
+
 /** The page keeps what it shows if the request fails. */
 async function showIncidents({ node, down }) {
   if (performance.now() < incidentsDue) return;
@@ -89,7 +95,9 @@ async function showIncidents({ node, down }) {
   const asked = name;
   const answer = await get('incidents', {}).catch(() => null);
   if (!answer || asked !== name) return;
-  const own = answer.open.filter((incident) => incident.nodes.includes(name) || (down && has(incident, node)));
+  const naming = answer.open.filter((incident) => incident.nodes.includes(name));
+  // A large incident names only its first nodes.
+  const own = naming.length || !down ? naming : answer.open.filter((incident) => has(incident, node));
   const link = ({ id, subject, began }) => withQuery('#incident', { id, subject, at: Math.floor(Date.parse(began) / 1000) });
   update($('node-incidents'), ...own.map((incident) => element('p', {}, 'Open incident: ', element('a', { href: link(incident) }, marked(incident.summary)))));
 }
@@ -117,7 +125,7 @@ export function show(answer) {
   update($('lead-charts'), ...figures.splice(0, answer.curve ? 2 : 0));
   update($('charts'), ...figures);
   update($('levels').tBodies[0], ...answer.levels.map(levelRow));
-  updateList($('verdicts'), fold(answer.verdicts.reverse()), changeID, eventRow);
+  updateList($('verdicts'), fold((answer.target ? answer.verdicts.map(ofProbes) : answer.verdicts).reverse()), changeID, eventRow);
   const isSame = answer.levels.every((level, index) => level.policy === levels?.[index]?.policy);
   levels = answer.levels;
   if (isSame) return;

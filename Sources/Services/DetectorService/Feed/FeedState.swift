@@ -22,5 +22,10 @@ struct FeedState: ~Copyable {
             answer.levels[index].since = answer.node.levels[answer.levels[index].name]?.since
         }
         answer.verdicts = verdicts.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
+        guard answer.failure == nil, answer.job == nil else { return }
+        // A program that has died does not repeat its reason after a restart of the detector.
+        for case .transition(let change) in answer.verdicts where change.level == answer.levels.first?.name {
+            answer.failure = change.failure
+        }
     }
 }

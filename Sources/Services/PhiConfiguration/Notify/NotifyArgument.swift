@@ -19,6 +19,13 @@ extension ConfigurationBuilder {
         defer { earlierReceivers = [] }
         switch argument {
         case .file(let name, let contents):
+            let document = try? RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
+            // An error about such a file would quote its secret.
+            if case .text? = document?.content {
+                return report(
+                    .line(1, of: name),
+                    "the file is no configuration: if it has a receiver's URL, write KIND=file:\(name)")
+            }
             parse(contents, named: name)
             guard problems.isEmpty, configuration.notify.count == earlierReceivers.count else { return }
             report(

@@ -46,6 +46,21 @@ extension SystemTests {
             }
         }
 
+        @Test func `keeps its cause across a restart of the detector`() async throws {
+            try await TestBed.run { bed in
+                let first = try await bed.detector("--state", bed.path("state"))
+                let watch = try await bed.watch(first)
+                _ = try bed.hourlyBeat("n", to: first, ["--while", "exit 3"])
+                try await watch.transition(of: "n", to: .suspected)
+                first.program.terminate()
+                #expect(try await first.program.exit() == 0)
+                let second = try await bed.detector("--state", bed.path("state"))
+                let explain = try bed.phi("explain", "lab/n", "--control", second.control)
+                _ = try await explain.exit()
+                #expect(explain.output.contains("Reported failure: exit status 3."), "\(explain.output)")
+            }
+        }
+
         @Test func `gets its arguments, its input, and inherited files unchanged`() async throws {
             try await TestBed.run { bed in
                 try bed.write("input\n", to: "input")

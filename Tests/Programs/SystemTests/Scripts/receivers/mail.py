@@ -85,8 +85,9 @@ def thread(run):
     for server in servers:
         server.wait(3)
         opening, change, end = server.mails
-        assert [mail["Subject"] for mail in server.mails] == [
-            f"{step}[berlin] db/größe is down" for step in ("", "Re: [silenced] ", "Re: [resolved] ")], [mail["Subject"] for mail in server.mails]
+        assert opening["Subject"] == "[berlin] db/größe is down", opening["Subject"]
+        assert change["Subject"] == "Re: [silenced] " + opening["Subject"], change["Subject"]
+        assert end["Subject"].startswith("Re: [resolved] [berlin] db/größe is back after "), end["Subject"]
         assert {mail[name] for mail in (change, end) for name in ("References", "In-Reply-To")} == {opening["Message-ID"]}
         assert len({mail["Message-ID"] for mail in server.mails}) == 3
         for mail in server.mails:
