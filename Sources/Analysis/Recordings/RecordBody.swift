@@ -135,10 +135,7 @@ extension DetectorInput {
             self = .closing(try ClosedConnection(recordedIn: &reader), at: now)
         case .peerAnswer:
             let now = try reader.instant()
-            let answer = PeerAnswer(
-                peer: try reader.state(), node: try reader.state(), incarnation: try reader.integer(),
-                sequence: try reader.integer(), silence: try reader.integer(in: 0...(.max)))
-            self = .peerAnswer(answer, at: now)
+            self = .peerAnswer(try PeerAnswer(recordedIn: &reader), at: now)
         case .refusal:
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
@@ -179,6 +176,14 @@ extension DetectorInput {
             self = .formerRules(recovery, try reader.optional { reader throws(CorruptData) in try reader.state() })
         }
         guard reader.isAtEnd else { throw CorruptData("it has more bytes than a record of its kind can have") }
+    }
+}
+
+extension PeerAnswer {
+    fileprivate init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
+        self.init(
+            peer: try reader.state(), node: try reader.state(), incarnation: try reader.integer(),
+            sequence: try reader.integer(), silence: try reader.integer(in: 0...(.max)))
     }
 }
 

@@ -39,7 +39,7 @@ extension Detector {
             for slot in keys.compactMap({ nodes.slot(of: $0) }) { nodes[verdictsOf: slot].noteKnownCause() }
         case .ping(let ping, let now): receive(ping, at: now, into: &events)
         case .sharedJob(let job, let key, let now): adopt(job, of: key, at: now, into: &events)
-        case .wallOffset(let offset, let now): setWallOffset(offset, at: now)
+        case .wallOffset(let offset, let now): jobs.setWallOffset(offset, in: &nodes, clocks: &clocks, at: now)
         }
     }
 

@@ -21,7 +21,7 @@ extension Detector {
         nodes.move(slot, toGroupNamed: identity.group)
         learner.adoptPolicies(slot, in: &nodes, budgets: &budgets, at: now, into: &events)
         applyRules(to: slot, at: now)
-        emitChanges(slot, since: NodeState(), at: now, into: &events)
+        nodes.emitChanges(slot, since: NodeState(), clocks: clocks, at: now, into: &events)
         return true
     }
 
@@ -54,7 +54,7 @@ extension Detector {
             nodes.leave(slot)
         }
         clocks.settingsChanged(slot, in: nodes, at: now)
-        emitChanges(slot, since: before, at: now, into: &events)
+        nodes.emitChanges(slot, since: before, clocks: clocks, at: now, into: &events)
     }
 
     /// Forgets a node. If it is heard again, it is a new node. Returns false if the node is unknown.

@@ -18,17 +18,7 @@ extension Detector {
         while let (level, cause) = clocks.expire(slot, in: nodes, at: due) {
             nodes.suspect(slot, level, because: cause, at: due, into: &events)
         }
-        emitChanges(slot, since: before, at: due, ownLate: ownLate, into: &events)
-    }
-
-    mutating func emitChanges(
-        _ slot: Int, since before: NodeState, at now: Instant, ownLate: Duration = .zero, into events: inout [Event]
-    ) {
-        guard nodes[slot].state != before else { return }
-        var change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)
-        change.before = before
-        change.evidence.ownLate = ownLate.nanoseconds
-        change.emit(in: &nodes, clocks: clocks, into: &events)
+        nodes.emitChanges(slot, since: before, clocks: clocks, at: due, ownLate: ownLate, into: &events)
     }
 
     @inline(never) mutating func checkNextHold(into events: inout [Event]) {

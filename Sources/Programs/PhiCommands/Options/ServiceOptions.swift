@@ -11,12 +11,7 @@ import PhiPlatformFoundation
 ///
 /// The argument parser needs a literal declaration of each option. The rest is declared in `ConfigurationKey.all`.
 struct ServiceOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Configuration file, also set by the variable PHI_CONFIG. docs/reference/configuration.md describes it.",
-            valueName: "file"))
-    var config: String?
-    @Option(help: .notify) var notify: [String] = []
+    @OptionGroup var documents: DocumentOptions
     @Option(help: .declared("--heartbeats", value: "endpoint")) var heartbeats: [String] = []
     @Option(help: .declared("--connect", value: "endpoint")) var connect: [String] = []
     @Option(help: .declared("--probe", value: "file")) var probe: String?
@@ -54,16 +49,27 @@ struct ServiceOptions: ParsableArguments {
     /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
     func read(adding more: [OptionSetting] = [], secretsMayBeHidden: Bool = false) throws -> EffectiveConfiguration {
         let environment = ProcessInfo.processInfo.environment
-        let path = (config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }).map(
-            \.trimmedSetting.expandingHome)
+        let path =
+            (documents.config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }).map(
+                \.trimmedSetting.expandingHome)
         let file = try path.map {
             (name: $0, contents: try InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize))
         }
         var sources = ConfigurationSources(file: file, environment: environment, options: try settings + more)
         sources.secretsMayBeHidden = secretsMayBeHidden
-        sources.notify = try notify.map(NotifyArgument.init(reading:))
+        sources.notify = try documents.notify.map(NotifyArgument.init(reading:))
         return try sources.read { try ProfileOption(parsing: $0).load()?.lateness }
     }
+}
+
+/// The options that are read as YAML, and belong to no single key.
+struct DocumentOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Configuration file, also set by the variable PHI_CONFIG. docs/reference/configuration.md describes it.",
+            valueName: "file"))
+    var config: String?
+    @Option(help: .notify) var notify: [String] = []
 }
 
 /// Apart from the others, because a gossip agent cannot be invited.

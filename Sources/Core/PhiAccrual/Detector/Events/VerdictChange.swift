@@ -75,3 +75,16 @@ struct VerdictChange {
         events.append(.transition(transition))
     }
 }
+
+extension NodeTable {
+    mutating func emitChanges(
+        _ slot: Int, since before: NodeState, clocks: SilenceClocks, at now: Instant, ownLate: Duration = .zero,
+        into events: inout [Event]
+    ) {
+        guard self[slot].state != before else { return }
+        var change = VerdictChange(of: slot, in: self, clocks: clocks, at: now)
+        change.before = before
+        change.evidence.ownLate = ownLate.nanoseconds
+        change.emit(in: &self, clocks: clocks, into: &events)
+    }
+}

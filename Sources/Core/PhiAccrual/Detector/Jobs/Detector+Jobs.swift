@@ -5,7 +5,7 @@ extension Detector {
     @discardableResult
     package mutating func receive(_ ping: JobPing, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome? {
         guard ping.report != .started else {
-            applyStart(ping, at: now, into: &events)
+            jobs.start(ping, in: &nodes, clocks: &clocks, at: now, into: &events)
             return nil
         }
         let known = nodes.slot(of: ping.key)
@@ -22,14 +22,6 @@ extension Detector {
         guard receive(ping, at: now, into: &events)?.isNew == true else { return nil }
         if let slot = nodes.slot(of: ping.key) { replayed.deadline = clocks.shownDeadline(slot, level, in: nodes) }
         return replayed
-    }
-
-    private mutating func applyStart(_ ping: JobPing, at now: Instant, into events: inout [Event]) {
-        guard let slot = nodes.slot(of: ping.key), !nodes[slot].sendsHeartbeats else { return }
-        let before = nodes[slot].state
-        jobs.start(slot, ping, in: &nodes, at: now)
-        clocks.jobChanged(slot, in: nodes, at: now)
-        emitChanges(slot, since: before, at: now, into: &events)
     }
 
     private mutating func applyEnd(_ ping: JobPing, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
@@ -80,21 +72,10 @@ extension Detector {
             nodes.suspect(slot, 0, because: .timeout, at: now, into: &events)
             clocks.failureReported(slot, in: nodes, at: now)
         }
-        emitChanges(slot, since: before, at: now, into: &events)
+        nodes.emitChanges(slot, since: before, clocks: clocks, at: now, into: &events)
         if shared.job.hasFailed { applyFailure(slot, at: now, into: &events) }
         if clocks.armedInstant(of: slot) <= now, !nodes[slot].isPaused {
             handleDeadline(now, slot, ownLate: .zero, into: &events)
-        }
-    }
-
-    /// For jobs, a time that the wall clock skips is a downtime, as after the machine was suspended.
-    mutating func setWallOffset(_ offset: Int64, at now: Instant) {
-        let before = nodes.wallTime(of: now)
-        nodes.settings.wallOffset = offset
-        guard nodes.wallTime(of: now).subtractingSaturated(before).magnitude > 1_000_000_000 else { return }
-        for slot in nodes.slots where nodes.followsJob(slot) {
-            jobs.endDowntime(slot, from: before, to: now, in: &nodes)
-            clocks.jobChanged(slot, in: nodes, at: now)
         }
     }
 }

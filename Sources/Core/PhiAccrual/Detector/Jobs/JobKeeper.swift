@@ -1,6 +1,7 @@
 /// Passes pings, settings, pauses, and downtimes on to the jobs of nodes, and keeps the model of each node in step with its job.
 ///
-/// `Job` decides what they mean. Each change may move the job's deadline, so tell `SilenceClocks` afterwards.
+/// `Job` decides what they mean. Each change may move the job's deadline, so tell `SilenceClocks` afterwards,
+/// unless the method may change the clocks itself.
 struct JobKeeper {
     let learner: Learner
 
@@ -15,9 +16,19 @@ struct JobKeeper {
     // MARK: Runs
 
     /// A start is no success, so it ends no suspicion.
-    func start<Model>(_ slot: Int, _ ping: JobPing, in nodes: inout NodeTable<Model>, at now: Instant) {
+    func start<Model>(
+        _ ping: JobPing, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant,
+        into events: inout [Event]
+    ) {
+        guard let slot = nodes.slot(of: ping.key), !nodes[slot].sendsHeartbeats else { return }
+        let before = nodes[slot].state
         change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
-        guard !nodes[slot].state.isWatched, !nodes[slot].state.isSuspectedAnywhere else { return }
+        if !before.isWatched, !before.isSuspectedAnywhere { beginWatching(slot, in: &nodes, at: now) }
+        clocks.jobChanged(slot, in: nodes, at: now)
+        nodes.emitChanges(slot, since: before, clocks: clocks, at: now, into: &events)
+    }
+
+    private func beginWatching<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
         nodes.beginLife(slot)
         nodes[slot].lastArrival = now.nanoseconds
         nodes[slot].confirmations = max(1, nodes[slot].confirmations)
@@ -88,6 +99,19 @@ struct JobKeeper {
         change(slot, in: &nodes, at: soonest) { job, time in
             job.followClockSetBack(to: time)
             if stopped < time { job.endDowntime(from: stopped, to: time) }
+        }
+    }
+
+    /// For jobs, a time that the wall clock skips is a downtime, as after the machine was suspended.
+    func setWallOffset<Model>(
+        _ offset: Int64, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant
+    ) {
+        let before = nodes.wallTime(of: now)
+        nodes.settings.wallOffset = offset
+        guard nodes.wallTime(of: now).subtractingSaturated(before).magnitude > 1_000_000_000 else { return }
+        for slot in nodes.slots where nodes.followsJob(slot) {
+            endDowntime(slot, from: before, to: now, in: &nodes)
+            clocks.jobChanged(slot, in: nodes, at: now)
         }
     }
 
