@@ -93,12 +93,18 @@ struct HeartbeatChoice {
         guard whole.cadence.isRegular, whole.cadence.steadiness >= 0.9 else { return nil }
         let regular = kinds.filter(\.cadence.isRegular)
         let areNodesStated = areNodesNamed || whole.node.cells?.name.node == .plain
-        guard let best = clear ?? regular.first else { return areNodesStated || whole.node.cells == nil ? whole : nil }
+        guard let best = clear ?? regular.first else { return areNodesStated || !hasKindsAsNodes(whole) ? whole : nil }
         guard areNodesStated else { return nil }
         if regular.allSatisfy({ $0.cadence.nodes.count < whole.cadence.regularNodes }) { return whole }
         let isSteadier =
             whole.cadence.hasPace(of: best.cadence) && whole.cadence.steadiness > best.cadence.steadiness + 0.02
         return isSteadier && !best.template.speaksOfHeartbeats ? whole : nil
+    }
+
+    /// Whether the word that seems to name the nodes does not vary within the largest kind.
+    private func hasKindsAsNodes(_ whole: MessageKind) -> Bool {
+        guard let part = whole.node.cells?.part else { return false }
+        return Set(log.rows(of: kinds[0].wordings).map { log.table.text(of: part, in: $0) }).count == 1
     }
 
     private mutating func choose(_ kind: MessageKind) {

@@ -19,6 +19,8 @@ enum StatusWords {
     /// After a word of failure, these words show that it names a quantity or a setting.
     private static let quantities = WordList("rate count ratio")
 
+    private static let units = WordList("ms s bytes kb mb kbit mbit kbps mbps kb/s mb/s kbit/s mbit/s")
+
     /// After these words, a number is the code of an answer.
     private static let codeNames = WordList("http status code")
 
@@ -44,8 +46,10 @@ enum StatusWords {
         guard failures.contains(word), !before.spells("0"), !before.spells("0%") else { return false }
         var rest = LineScanner(rest)
         guard let next = rest.parseWord() else { return true }
-        // “Error 502” names a code, and “timeout 500” a setting.
-        if isHTTPError(LogMessage.bare(next)), !word.isIgnoringCase("TIMEOUT") { return true }
+        // “Error 502” names a code, “timeout 500” a setting, and “down 464 Mbit” an amount.
+        if isHTTPError(LogMessage.bare(next)), !word.isIgnoringCase("TIMEOUT") {
+            return !units.contains(rest.parseWord().map(LogMessage.bare) ?? .empty)
+        }
         let isAddress = next.count { $0 == UInt8(ascii: ".") } > 1
         return next[0].isDecimalDigit ? isAddress : !quantities.contains(LogMessage.bare(next))
     }

@@ -130,7 +130,8 @@ struct Connections {
         moved.append((node.key, node.address))
         places.insert(node.key.rawValue, slot: node.id.number)
         var connection =
-            connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.address.map(Self.number))  // not copied
+            // not copied
+            connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.address.map(Self.number))
         connection.nodes.insert(node.key)
         if node.key != connection.first { connection.isShared = true }
         if connection.nodes.count == Self.minLarge { large.insert(node.id) }

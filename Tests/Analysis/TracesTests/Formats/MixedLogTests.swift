@@ -182,6 +182,16 @@ extension Reading {
         }.read().expect(Beat.ofOneNode)
     }
 
+    @Test func `takes no amount for the code of an error`() {
+        MadeTable(nil, Beat.ofOneNode) { "\($0.iso) speed down \(100 + $0.number * 137 % 800) Mbit" }.read().expect(
+            Beat.ofOneNode)
+    }
+
+    @Test func `may have nodes whose text changes at random`() {
+        let texts = ["idle", "all good", "busy with a task"]
+        MadeTable(nil, Beat.all) { "\($0.iso) \($0.name) \(texts[$0.row * $0.row * 7 % 101 % 3])" }.read().expect()
+    }
+
     @Test func `may have its messages under any key`() {
         let table = MadeTable(nil, Beat.ofOneNode) { beat in
             let texts = [
