@@ -129,8 +129,8 @@ struct Connections {
         forget(node.key)
         moved.append((node.key, node.address))
         places.insert(node.key.rawValue, slot: node.id.number)
+        // It is taken out, so that its nodes are not copied.
         var connection =
-            // not copied
             connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.address.map(Self.number))
         connection.nodes.insert(node.key)
         if node.key != connection.first { connection.isShared = true }

@@ -189,7 +189,8 @@ extension Reading {
 
     @Test func `may have nodes whose text changes at random`() {
         let texts = ["idle", "all good", "busy with a task"]
-        MadeTable(nil, Beat.all) { "\($0.iso) \($0.name) \(texts[$0.row * $0.row * 7 % 101 % 3])" }.read().expect()
+        MadeTable(nil, Beat.all) { "\($0.iso) \($0.name) \(texts[$0.row * $0.row * 7 % 101 % 3])" }.read().expect(
+            warning: "--status-column")
     }
 
     @Test func `may have its messages under any key`() {
