@@ -96,3 +96,17 @@ extension String {
         }
     }
 }
+
+extension NodeIdentity {
+    /// The order of groups, and of names within a group.
+    package func precedes(_ other: NodeIdentity) -> Bool { (group, name) < (other.group, other.name) }
+}
+
+extension Sequence<NodeIdentity> {
+    /// The order of a set differs from run to run. Code that acts on each node of a set uses this one, so that equal inputs give equal effects.
+    package func sortedByName() -> [NodeIdentity] { sorted { $0.precedes($1) } }
+}
+
+extension Dictionary where Key == NodeIdentity {
+    package func sortedByName() -> [Element] { sorted { $0.key.precedes($1.key) } }
+}

@@ -241,7 +241,7 @@ package struct IncidentTracker: Sendable {
             if !missing.isEmpty { missing.remove(verdict.node) }
             troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
         }
-        for node in missing.sorted(by: { ($0.group, $0.name) < ($1.group, $1.name) }) { troubles.drop(node, at: now) }
+        for node in missing.sortedByName() { troubles.drop(node, at: now) }
         troubles.shortages.noteSnapshot(at: now)
         if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
         level = newLevel

@@ -8,7 +8,7 @@ struct NodePauses: Sendable {
     private var ends = Timers<NodeIdentity>()
     private var shown: [NodeIdentity: Incident.Pause] = [:]
 
-    var nodes: [NodeIdentity] { Array(shown.keys) }
+    var nodes: [NodeIdentity] { shown.keys.sortedByName() }
     var nextEnd: Instant? { ends.next }
 
     subscript(node: NodeIdentity) -> Incident.Pause? { shown[node] }

@@ -27,7 +27,8 @@ struct SimulatedEtcd {
     mutating func end(lease: Int64) {
         leases.remove(lease)
         guard keys.values.contains(where: { $0.lease == lease }) else { return }
-        apply(keys.values.filter { $0.lease == lease }.map { KeyVersion(key: $0.key, revision: revision + 1) })
+        let ended = keys.values.filter { $0.lease == lease }.map(\.key).sorted()
+        apply(ended.map { KeyVersion(key: $0, revision: revision + 1) })
     }
 
     private mutating func apply(_ changes: [KeyVersion]) {

@@ -112,7 +112,7 @@ package struct Membership: Sendable {
     }
 
     private mutating func giveUp(_ nodes: some Sequence<NodeIdentity>, because reason: MemberChange.Reason) {
-        for node in nodes.sorted(by: { ($0.group, $0.name) < ($1.group, $1.name) }) {
+        for node in nodes.sortedByName() {
             reconcile(node, ifGone: reason)
         }
     }

@@ -79,7 +79,7 @@ struct ClusterKeys: Sendable {
 typealias KeyChange = (meaning: ClusterKeys.Meaning, version: KeyVersion)
 
 /// The name of a group, compared by its bytes as keys are.
-struct GroupName: Hashable, Sendable, Codable, CustomStringConvertible {
+struct GroupName: Hashable, Comparable, Sendable, Codable, CustomStringConvertible {
     private let bytes: [UInt8]
 
     /// The scope of a hold of all nodes. No group can have this name.
@@ -89,6 +89,8 @@ struct GroupName: Hashable, Sendable, Codable, CustomStringConvertible {
     var description: String { String(decoding: bytes, as: UTF8.self) }
     /// The scope of a hold as events name it; nil stands for all nodes.
     var heldGroup: String? { self == .all ? nil : description }
+
+    static func < (one: GroupName, other: GroupName) -> Bool { one.bytes.lexicographicallyPrecedes(other.bytes) }
 
     init(from decoder: any Decoder) throws { self.init(try String(from: decoder)) }
     func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }

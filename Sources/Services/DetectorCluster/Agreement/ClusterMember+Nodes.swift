@@ -40,7 +40,7 @@ extension ClusterMember {
         {
             hearing.noteMissOfHeardNode()
         }
-        let stale = all.opinions.keys.filter { isWatched && $0 != name && stored.opinions[$0] == nil }
+        let stale = all.opinions.keys.filter { isWatched && $0 != name && stored.opinions[$0] == nil }.sorted()
         operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
 
         let ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now)

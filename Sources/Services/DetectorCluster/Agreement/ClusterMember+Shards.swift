@@ -49,7 +49,7 @@ extension ClusterMember {
     /// Names the nodes that would be unwatched after the loss of one detector; nil if there are none.
     var problem: String? {
         let nodes = doubts.heardByOne.lasting
-        guard let first = nodes.min(by: { ($0.group, $0.name) < ($1.group, $1.name) }),
+        guard let first = nodes.min(by: { $0.precedes($1) }),
             let listener = view.nodes[first]?.record.value?.heardOnlyBy
         else { return nil }
         let others = nodes.count > 1 ? ", and only one detector hears \(counted(nodes.count - 1, "other node"))" : ""

@@ -56,7 +56,7 @@ extension ClusterMember {
     private func holds(_ events: inout EventWriter, limit: Int) -> [Transaction] {
         let detectors = view.detectors.values.compactMap(\.value)
         var parts: [Transaction] = []
-        for scope in Set(detectors.flatMap(\.holds)).union(view.holds.keys) where parts.count < limit {
+        for scope in Set(detectors.flatMap(\.holds)).union(view.holds.keys).sorted() where parts.count < limit {
             let (count, began) = (detectors.count { $0.isHolding(scope) }, view.holds[scope])
             let begins = 2 * count > detectors.count && (scope == .all || view.holds[.all] == nil)
             guard began == nil ? begins : count == 0 else { continue }
@@ -74,7 +74,7 @@ extension ClusterMember {
 
     private mutating func elections(_ definition: ClusterDefinition, limit: Int) -> [Transaction] {
         var parts: [Transaction] = []
-        for group in pendingGroups where parts.count < limit {
+        for group in pendingGroups.sorted() where parts.count < limit {
             if let election = election(in: group, definition) {
                 parts.append(election)
             } else {

@@ -207,7 +207,7 @@ struct ClusterMember: Sendable {
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
         if presenceLevel != nil { requests += pauses.dequeueDue(at: now).map(ClusterLink.Request.reportSilence) }
-        for (node, time) in waits.due where time <= now { examineSoon(node) }
+        for node in waits.due.filter({ $0.value <= now }).keys.sortedByName() { examineSoon(node) }
     }
 
     // MARK: Shards
@@ -220,10 +220,9 @@ struct ClusterMember: Sendable {
             replicas: view.definition.value?.replicas ?? 1)
         let owned = owners.shards(of: name)
         changeShards { $0.own(owned, at: now) }
-        for node in Set(view.nodes.keys).union(table.ownNodes + doubts.heardByOne.lasting + doubts.unheard.lasting)
-            .union(
-                shards.needingNodes)
-        { examineSoon(node) }
+        let doubted = doubts.heardByOne.lasting + doubts.unheard.lasting
+        let known = Set(view.nodes.keys).union(table.ownNodes + doubted).union(shards.needingNodes)
+        for node in known.sortedByName() { examineSoon(node) }
         areNeedsKnown = pending.isEmpty
     }
 
@@ -237,7 +236,7 @@ struct ClusterMember: Sendable {
             pauses.remove(node)
             examineSoon(node)
         }
-        for node in Set(waits.expected.keys).union(shards.needingNodes) { examineSoon(node) }
+        for node in Set(waits.expected.keys).union(shards.needingNodes).sortedByName() { examineSoon(node) }
     }
 
     mutating func examineSoon(_ node: NodeIdentity, isUrgent: Bool = false) {

@@ -34,7 +34,7 @@ struct PausedNodes: Sendable {
         let due = nodes.compactMap { $1.nextCheck <= now ? $0 : nil }
         let next = now + .seconds(nodes.count / Self.checksPerSecond)
         for node in due { nodes[node]?.nextCheck = next }
-        return due
+        return due.sortedByName()
     }
 
     /// - Parameter silence: Nil if the detector does not know the node.

@@ -19,7 +19,8 @@ struct PendingNodes: Sendable {
     mutating func remove(_ node: NodeIdentity) {
         members[node] = nil
         guard urgent.count + others.count > 4 * members.count + 1000 else { return }
-        (urgent, others) = (Deque(members.filter(\.value).keys), Deque(members.filter { !$0.value }.keys))
+        urgent = Deque(members.filter(\.value).keys.sortedByName())
+        others = Deque(members.filter { !$0.value }.keys.sortedByName())
     }
 
     mutating func dequeue() -> NodeIdentity? {

@@ -31,7 +31,8 @@ struct ClusterIncidents: Sendable {
         guard !exchange(&isTracking, with: true) else { return }
         effects.incidents += [
             .snapshot(table.verdicts), .labels(exchange(&labels, with: [:])),
-            .missedEvents(exchange(&amendments, with: []) + exchange(&departures, with: [:]).values),
+            .missedEvents(
+                exchange(&amendments, with: []) + exchange(&departures, with: [:]).sortedByName().map(\.value)),
         ]
     }
 
@@ -106,7 +107,7 @@ struct ClusterIncidents: Sendable {
         return [
             .blindness(.alone, isAlone ? alone : nil), .blindness(.missingMember, missing),
             .blindness(.undecided, unheard ?? tie),
-            .holdsOfCluster(member.view.holds.keys.map(\.heldGroup)),
+            .holdsOfCluster(member.view.holds.keys.sorted().map(\.heldGroup)),
         ]
     }
 }

@@ -39,7 +39,7 @@ struct FleetTable: Sendable {
         let level: Int
 
         static func < (one: Subject, other: Subject) -> Bool {
-            (one.node.group, one.node.name, one.level) < (other.node.group, other.node.name, other.level)
+            one.node == other.node ? one.level < other.level : one.node.precedes(other.node)
         }
     }
 
@@ -217,7 +217,7 @@ struct FleetTable: Sendable {
         for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }
         for subject in candidates.keys.sorted() { consider(subject, at: now) }
         if !isAlone, knowsState { yieldToCluster(at: now, time: time) }
-        for node in pauses.nodes { updatePause(of: node, at: now) }
+        for node in pauses.nodes.sortedByName() { updatePause(of: node, at: now) }
         assert(unexplainedNodes.isEmpty)
     }
 

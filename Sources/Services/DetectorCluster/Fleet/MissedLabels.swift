@@ -19,7 +19,7 @@ struct MissedLabels: Sendable {
     mutating func dequeueRequests(for rows: FleetRows, at now: Instant) -> [ClusterLink.Request] {
         let due = nodes.filter { now - $0.value >= Self.timeToHear }
         for node in due.keys { nodes[node] = nil }
-        return due.filter { rows[$0.key]?.labels != rows[$0.key]?.own?.labels }.map {
+        return due.filter { rows[$0.key]?.labels != rows[$0.key]?.own?.labels }.sortedByName().map {
             .adoptLabels(of: $0, unlessHeardAfter: $1)
         }
     }

@@ -56,7 +56,7 @@ struct JobCheckpoints: Sendable {
     /// Asks the detector for the jobs that need a checkpoint.
     mutating func requests(for member: ClusterMember, _ pings: PingOrder, at now: Instant) -> [ClusterLink.Request] {
         let view = member.view
-        return exchange(&due, with: []).compactMap { node in
+        return exchange(&due, with: []).sortedByName().compactMap { node in
             if !view.hasJob(node) || !member.isWatched(node) { gone[node] = nil }
             if !member.isWatched(node) { amended.remove(node) }
             guard member.isWatched(node) else { return nil }
@@ -102,7 +102,8 @@ struct JobCheckpoints: Sendable {
     mutating func writes(in view: ClusterView, within limits: WriteLimits, at now: Instant) -> [Transaction] {
         var parts: [Transaction] = []
         var bytes = 0
-        while parts.count < limits.count, bytes < limits.bytes, let (node, record) = answers.popFirst() {
+        for (node, record) in answers.sortedByName() where parts.count < limits.count && bytes < limits.bytes {
+            answers.removeValue(forKey: node)
             guard var question = questions.removeValue(forKey: node) else { continue }
             let key = view.keys.record(.job(node))
             let covered = (view.runs[node] ?? []).filter { $0.revision <= question.mark.revision }

@@ -111,7 +111,7 @@ struct PingOrder: Sendable {
 
     /// Keeps the pings that cannot wait for etcd.
     mutating func advance(takesPart: Bool, to now: Instant, into effects: inout ClusterEffects) {
-        for node in fresh {
+        for node in fresh.sortedByName() {
             change(node) { pings in
                 for (index, ping) in pings.enumerated() where !ping.isKept {
                     guard !takesPart || now - (ping.arrival ?? now) >= Self.timeToOrder else { break }
@@ -184,6 +184,15 @@ struct PingOrder: Sendable {
 
     // MARK: To etcd
 
+    /// The jobs that have pings to write. The job whose ping has waited longest comes first.
+    private var unwritten: [(key: NodeIdentity, value: [Own])] {
+        own.filter { written[$0.key] == nil }.sorted { one, other in
+            let first = one.value[0].entry
+            let second = other.value[0].entry
+            return (first.at, first.id) < (second.at, second.id)
+        }
+    }
+
     mutating func writes(for member: ClusterMember, within limits: WriteLimits) -> [Transaction] {
         let view = member.view
         written = written.filter { $0.value > view.revision }
@@ -191,7 +200,7 @@ struct PingOrder: Sendable {
         var parts: [Transaction] = []
         var forOlderDetectors: [SharedPing] = []
         var bytes = 0
-        for (node, pings) in own where written[node] == nil {
+        for (node, pings) in unwritten {
             guard parts.count < limits.count, bytes < limits.bytes else { break }
             let entries = pings.prefix(min(Self.maxPingsInKey, limits.count)).map(\.entry)
             let range = view.keys.runs(of: node)

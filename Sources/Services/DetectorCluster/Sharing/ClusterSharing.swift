@@ -37,7 +37,7 @@ struct ClusterSharing: Sendable {
         case .caughtUp:
             records.noteCaughtUp()
             // The end of such a pause will be shared, so its beginning must be too.
-            for case .notice(var notice) in exchange(&earlyPauses, with: [:]).values
+            for case (_, .notice(var notice)) in exchange(&earlyPauses, with: [:]).sortedByName()
             where notice.code == Notice.Code.paused.rawValue {
                 notice.place.at = time
                 history.append(.notice(notice), of: member)
@@ -75,7 +75,7 @@ struct ClusterSharing: Sendable {
             ?? view.detectors.values.compactMap { $0.value?.since }.reduce(started.unixNanoseconds, min)
         member.registration.since = min(since, started.unixNanoseconds)
         var state = records.catchUp(with: view, as: member.name, listeningSince: since)
-        for node in view.jobs.union(pings.jobs) where member.isWatched(node) {
+        for node in view.jobs.union(pings.jobs).sortedByName() where member.isWatched(node) {
             let history = view.history(of: node, kept: pings.kept(of: node), at: time)
             if let history { state.jobs.append(history) }
             checkpoints.examineSoon(node)
@@ -153,7 +153,7 @@ struct ClusterSharing: Sendable {
         }
         guard !records.needsCatchUp else { return }
         if !adopted.isEmpty { requests.append(.adopt(adopted)) }
-        for node in replayed.union(returned) where member.isWatched(node) {
+        for node in replayed.union(returned).sortedByName() where member.isWatched(node) {
             if let history = member.view.history(of: node, kept: pings.kept(of: node), at: time) {
                 requests.append(.replay(history))
             }

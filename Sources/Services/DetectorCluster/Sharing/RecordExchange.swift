@@ -37,6 +37,10 @@ struct RecordExchange: Sendable {
     /// Whether etcd has all changes of operators.
     var isSettled: Bool { pending.count == written.count }
 
+    private var pendingByKey: [(key: SharedRecord.Name, value: SharedChange)] {
+        pending.sorted { $0.key.key < $1.key.key }
+    }
+
     // MARK: To the detector
 
     mutating func noteNewCopy(isRestored: Bool) {
@@ -79,7 +83,7 @@ struct RecordExchange: Sendable {
                 forgotten.append(record)
             }
         }
-        for case .put(let record) in pending.values { others.append(record) }
+        for case (_, .put(let record)) in pendingByKey { others.append(record) }
         if isKnown, !forgotten.isEmpty { progress?.revision = view.revision }
         var state = SharedState(forgotten + others, keepsOwn: keepsOwn, listeningSince: listeningSince)
         state.outdated = outdated
@@ -136,7 +140,7 @@ struct RecordExchange: Sendable {
         var bytes = 0
         // A pause that replaces another must be there before that one goes.
         for isPut in [true, false] {
-            for (name, change) in pending where parts.count < limit && bytes < maxBytes && change.isPut == isPut {
+            for (name, change) in pendingByKey where parts.count < limit && bytes < maxBytes && change.isPut == isPut {
                 let json = change.json
                 guard json != view.records[name]?.value else {
                     setPending(name, to: nil)

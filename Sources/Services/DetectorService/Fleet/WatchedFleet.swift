@@ -138,7 +138,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func dequeueNotices(at now: @autoclosure () -> Instant) -> [NodeNotice] {
         guard !notices.isEmpty || !relabelled.isEmpty else { return [] }
         var ofLabels: [NodeNotice] = []
-        let nodes = exchange(&relabelled, with: []).sorted { ($0.group, $0.name) < ($1.group, $1.name) }
+        let nodes = exchange(&relabelled, with: []).sortedByName()
         for node in nodes where isPublished(NodeKey(of: node), at: now()) {
             ofLabels.append(NodeNotice(.relabelled, node, labels: labels[node]))
         }

@@ -18,7 +18,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
 
     func replay() throws(ControlError) -> WhatIfTrial {
         // In the order of the table, which then only appends.
-        let selected = nodes.filter(\.isSelected).map(\.identity).sorted { ($0.group, $0.name) < ($1.group, $1.name) }
+        let selected = nodes.filter(\.isSelected).map(\.identity).sortedByName()
         let scopes = request.nodes == nil ? [request.scope] : selected.map(PolicyScope.node)
         let proposed = try policies(afterTuning: scopes)
         // A node with its own policy keeps it, and so does one whose group has one.

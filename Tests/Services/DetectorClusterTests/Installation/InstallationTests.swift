@@ -204,6 +204,22 @@ import Testing
         }
     }
 
+    /// Each set has an order of its own, even within one process. A seed that has failed must fail again.
+    @Test(arguments: [2000, 2001, 2002] as [UInt64]) func `write the same to etcd in each run of a history`(
+        seed: UInt64
+    ) throws {
+        let runs = try (0..<2).map { _ in
+            let history = try TwinHistory(seed: seed, hold: HoldRule())
+            try history.run()
+            return history.server.data.history.map {
+                "\($0.revision) \($0.key) \(String(decoding: $0.value ?? [], as: UTF8.self))"
+            }
+        }
+        let difference = zip(runs[0], runs[1]).first { $0 != $1 }
+        #expect(difference?.0 == difference?.1)
+        #expect(runs[0].count == runs[1].count)
+    }
+
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in

@@ -99,7 +99,7 @@ final class ClusteredDetector {
         run.fleet.sharing = FleetSharing { [snapshot] in snapshot.fleet.withLock { $0 } }
         step([
             .detector(.restored(run.lastTransitions.map(EventMessage.transition))),
-            .detector(.paused(Array(state.run.pauses.keys))),
+            .detector(.paused(state.run.pauses.keys.sortedByName())),
         ])
     }
 
@@ -171,7 +171,7 @@ final class ClusteredDetector {
     private func step(_ inputs: [ClusterPart.Input]) {
         let now = server.now
         var condition = ClusterLink.Condition()
-        condition.heldGroups = Array(run.holds)
+        condition.heldGroups = run.holds.sorted { $0 ?? "" < $1 ?? "" }
         condition.receivers = receivers
         let effects = part.step(
             [.machineOffset(Self.wallOffset + clockError.nanoseconds), .condition(condition)] + inputs, at: now)

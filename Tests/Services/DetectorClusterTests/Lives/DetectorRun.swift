@@ -43,7 +43,8 @@ final class DetectorRun {
         }
         published = state.verdicts
         plan = state.plan
-        let pauses = PausePlan(Array(state.plan.values), windows: [], wallOffset: configuration.wallOffset)
+        let pauses = PausePlan(
+            state.plan.values.sorted { $0.id < $1.id }, windows: [], wallOffset: configuration.wallOffset)
         fleet = WatchedFleet(
             detector, labels: state.labels, pauses: pauses, wallOffset: configuration.wallOffset, at: now)
         restored = fleet.labelled(events, at: now)
