@@ -37,7 +37,7 @@ let base: [Target] = [
     .cLibrary("PhiCPrefetch"),
     .cLibrary("PhiCMath"),
     .module(.base, "PhiBasics", settings: .computing),
-    .module(.base, "PhiBinaryCoding", settings: .computing),
+    .module(.base, "PhiBinaryCoding", ["PhiBasics"], settings: .computing),
     .module(.base, "PhiPlainText", settings: .computing),
     // What differs between operating systems.
     .module(.base, "PhiPlatform", ["PhiCLinux", "PhiPlainText"], folder: "Platform/System"),
@@ -55,8 +55,10 @@ let base: [Target] = [
 
 let core: [Target] = [
     .module(.core, "PhiHeartbeatFormat", ["PhiBasics", "PhiCSodium", "PhiPlatformFoundation"]),
+    .module(.core, "PhiJobs", ["PhiBasics", "PhiBinaryCoding"], settings: .computing),
     .module(
-        .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiCPrefetch"], folder: "PhiAccrual",
+        .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiCPrefetch", "PhiJobs"],
+        folder: "PhiAccrual",
         settings: .computing),
     .module(
         .core, "PhiHeartbeatProtocol",
@@ -279,7 +281,7 @@ let tests: [Target] = [
         exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["PhiAccrual", "PhiNetworkProfiles"]),
     .tests(
-        .core, "PhiAccrualTests", ["PhiAccrual", "PhiBinaryCoding", "PhiTestSupport"],
+        .core, "PhiAccrualTests", ["PhiAccrual", "PhiBinaryCoding", "PhiJobs", "PhiTestSupport"],
         exclude: ["Golden", "References"]),
     .tests(.core, "ProbesTests", ["PhiAccrual", "PhiHeartbeatFormat", "PhiProbes", "PhiTestSupport"]),
     .tests(

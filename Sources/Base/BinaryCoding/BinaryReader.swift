@@ -93,3 +93,10 @@
         try State(from: &self)
     }
 }
+
+extension BinaryReader {
+    /// A time above zero, in nanoseconds.
+    package mutating func optionalTime() throws(CorruptData) -> Int64? {
+        try optional { reader throws(CorruptData) in try reader.integer(in: 1...Int64.max) }
+    }
+}

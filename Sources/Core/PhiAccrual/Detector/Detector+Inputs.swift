@@ -71,7 +71,7 @@ extension Detector {
         nodes.replace(rules)
         guard rules.differsInTimes(from: before) else { return }
         for slot in nodes.slots where nodes.isInUse(slot) {
-            let terms = nodes.coldStates[slot].job?.terms
+            let terms = nodes.job(slot)?.terms
             applyRules(to: slot, at: now)
             jobs.retractSuspicion(slot, formerTerms: terms, in: &nodes, clocks: &clocks, at: now, into: &events)
         }

@@ -136,11 +136,7 @@ extension Checkpoint {
             counts.contains(suspicions.recoveries.count), counts.contains(suspicions.causes.count),
             record.isPaused == (saved.coldState.pause != nil)
         else { throw CorruptData("the data of a node contradict each other, or the node occurs twice") }
-        if record.isJob, reader.layout == StateLayout.jobs {
-            let lastRun = min(record.arrivedAt, saved.former.silentSince ?? .never)
-            saved.coldState.job?.place(
-                since: lastRun.nanoseconds, hasSucceeded: record.state.phase != .new, postponement: 0)
-        }
+        saved.placeFormerJob(layout: reader.layout)
         nodes.restore(record, saved.model, saved.coldState, saved.levels.map(\.state))
         if !saved.restoreLevels(slot, in: &nodes), record.state.phase != .new {
             learner.updateLevels(slot, in: &nodes, after: nil)

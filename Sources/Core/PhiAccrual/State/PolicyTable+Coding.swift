@@ -1,23 +1,6 @@
 import PhiBinaryCoding
 
-// Stored names and policies, in the state of a detector and in operator changes.
-
-extension NodeKey: BinaryCodable {
-    package func write(to writer: inout BinaryWriter) { writer.write(rawValue) }
-    package init(from reader: inout BinaryReader) throws(CorruptData) { self.init(rawValue: try reader.integer()) }
-}
-
-extension NodeIdentity: BinaryCodable {
-    package func write(to writer: inout BinaryWriter) {
-        writer.write(group)
-        writer.write(name)
-    }
-    package init(from reader: inout BinaryReader) throws(CorruptData) {
-        let group = try reader.text()
-        let name = try reader.text()
-        do { try self.init(group: group, name: name) } catch { throw CorruptData("\(error)") }
-    }
-}
+// Stored policies, in the state of a detector and in operator changes.
 
 extension Policy: BinaryCodable {
     // Kinds 0 to 2 are a φ, a price, and a budget with at most a maximum timeout as a duration. Version 0.1.0 wrote them,

@@ -29,6 +29,8 @@ struct Restoration<Model: ArrivalModel> {
     let now: Instant
     let learner: Learner
 
+    private var jobs: JobKeeper { JobKeeper(learner: learner) }
+
     private struct Persisted {
         var countdown: Countdown?
         var node: SavedNode<Model>
@@ -56,7 +58,10 @@ struct Restoration<Model: ArrivalModel> {
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
             let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
-            if nodes[slot].isJob { resumeJob(countdown, of: saved.record, stopped: stopped, &silence, in: &nodes) }
+            let lastRun = jobs.resume(
+                slot, countdown, of: saved.record, stopped: stopped, observedUntil: observedUntil, soonest: soonest,
+                in: &nodes)
+            if let lastRun { silence.restart?.lastHeard = lastRun }
             if isSameLife, nodes[slot].state.phase == .left {
                 silence.announcedAbsence = saved.silence.announcedAbsence
             }
@@ -69,12 +74,12 @@ struct Restoration<Model: ArrivalModel> {
                 if !nodes.followsJob(slot) { resume(countdown, stopped: stopped, &silence, in: nodes) }
             }
         }
-        _ = JobKeeper(learner: learner).configure(slot, in: &nodes, at: soonest)
+        _ = jobs.configure(slot, in: &nodes, at: soonest)
         let expiries = dateSuspicions(in: &silence, nodes: nodes)
         clocks.restored(slot, silence, zero: soonest, expiries: expiries, in: nodes)
-        if nodes[slot].isJob { clocks.jobChanged(slot, in: nodes, at: now) }
+        jobs.restoreDeadline(slot, in: nodes, clocks: &clocks, at: now)
         emitMissingVerdicts(in: &nodes, clocks: clocks, into: &events)
-        JobKeeper(learner: learner).retractSuspicion(
+        jobs.retractSuspicion(
             slot, formerTerms: stored?.node.coldState.job?.terms, in: &nodes, clocks: &clocks, at: now, into: &events)
         return bytes == nil || stored != nil
     }
@@ -99,8 +104,7 @@ struct Restoration<Model: ArrivalModel> {
         nodes[slot].missing = record.missing
         nodes[slot].confirmations = record.confirmations
         nodes[slot].announcedInterval = record.announcedInterval
-        nodes[slot].isJob = record.isJob
-        if record.isJob { nodes.coldStates[slot].job = saved.coldState.job }
+        jobs.restore(slot, from: saved, in: &nodes)
         nodes.coldStates[slot].restoreLife(saved.coldState.life, restarts: saved.coldState.restarts)
         // With its time, which `lastSent` does not keep. A node that the earlier run did not hear has it there already.
         let newest = saved.silence.restart == nil ? record.newest : saved.coldState.senders.former
@@ -238,27 +242,6 @@ struct Restoration<Model: ArrivalModel> {
                 Silence.StoredDeadline(level: level, reading: allowance - .nanoseconds(used), allowance: allowance))
         }
         silence.adopt(deadlines)
-    }
-
-    /// The runs of a job keep to the wall clock, so the downtime counts unless it may hide one.
-    /// - Parameter stopped: When the node was persisted, as far as its last arrival shows that.
-    private func resumeJob(
-        _ countdown: Countdown, of stored: WatchedNode, stopped: Instant, _ silence: inout Silence,
-        in nodes: inout NodeTable<Model>
-    ) {
-        let wallTime = countdown.wallTime ?? nodes.wallTime(of: stopped)
-        let lastRun = wallTime.subtractingSaturated(countdown.silence)
-        if countdown.wallTime == nil {
-            // Version 0.3.0 stored how much of its timeout the job had used. In a pause, that clock stood still.
-            let used = stored.isPaused ? nil : countdown.used.first
-            let postponement = max(0, countdown.silence.subtractingSaturated(used ?? .max))
-            nodes.coldStates[slot].job?.place(
-                since: lastRun, hasSucceeded: stored.state.phase != .new, postponement: postponement)
-        }
-        guard nodes.followsJob(slot) else { return }
-        silence.restart?.lastHeard = nodes.instant(ofWallTime: lastRun)
-        let startOfDowntime = observedUntil > .earliest ? max(wallTime, nodes.wallTime(of: observedUntil)) : wallTime
-        JobKeeper(learner: learner).endDowntime(slot, from: startOfDowntime, to: soonest, in: &nodes)
     }
 
     /// Estimates when the earlier run suspected the node, so that its retention goes on. If that is over, the node is still kept

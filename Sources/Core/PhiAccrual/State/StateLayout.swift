@@ -17,7 +17,7 @@ package enum StateLayout {
     /// batches of any spacing, prices with a budget of young nodes, and plain timeouts.
     static let countdowns: UInt32 = 5
     /// Version 6, of program version 0.3.0: jobs.
-    package static let jobs: UInt32 = 6
+    package static let jobs = JobLayout.first
     /// Version 7, of program version 0.4.0: exceptional silences and their causes, heartbeats that have waited, evidence of batches, what single nodes
     /// have contributed to their group, and the schedules and runs of jobs.
     static let outages: UInt32 = 7
@@ -26,7 +26,7 @@ package enum StateLayout {
     /// Version 9: the facts of a silence in place of its deadlines, and the causes of suspicions.
     package static let silences: UInt32 = 9
     /// Version 10, of program version 0.5.0: several open runs of a job, with their identifiers.
-    package static let runs: UInt32 = 10
+    package static let runs = JobLayout.runs
     /// Version 11: what a node has announced and delivered, its recent peaks of lateness, and the regularity of its habits.
     static let contract: UInt32 = 11
     /// Version 12, of program version 0.6.0: the absence that a goodbye has announced, and permanent groups.

@@ -4,6 +4,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
+@testable import PhiJobs
 
 /// The present golden files pin the same values as those of the release. So an old entry that is read and written
 /// again must give the present one.

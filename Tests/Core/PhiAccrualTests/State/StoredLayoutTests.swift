@@ -3,6 +3,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
+@testable import PhiJobs
 
 @Suite struct `The stored bytes` {
     private func bytes(_ values: any BinaryCodable...) -> [UInt8] {

@@ -18,15 +18,7 @@ struct VerdictChange {
             silence: max(0, (now - lastHeard).nanoseconds), expected: nodes.models[slot].expectedGap, missing: 0,
             ownLate: 0, samples: 0, disconnected: nodes.disconnectedAt(slot).map { max(0, (now - $0).nanoseconds) },
             discarded: nodes.coldStates[slot].senders.others.discarded)
-        guard node.isJob, let job = nodes.coldStates[slot].job else { return }
-        let time = nodes.wallTime(of: now)
-        evidence.job = JobEvidence(
-            running: job.awaitedRun.map { max(0, time.subtractingSaturated($0.firstStart)) },
-            hasMissedRun: job.hasMissedRun(at: time), hasGrace: job.terms.grace != nil, hasSucceeded: job.hasSucceeded)
-        guard nodes.hasRuleOfJob(slot, 0) else { return }
-        let lastRun = node.state.phase == .new ? node.arrivedAt : lastHeard
-        evidence.phi = nil
-        evidence.expected = job.due.map { max(0, (nodes.instant(ofWallTime: $0) - lastRun).nanoseconds) }
+        nodes.addJob(slot, to: &evidence, lastHeard: lastHeard, at: now)
     }
 
     /// Emits a transition for each level whose verdict has changed.
@@ -66,12 +58,8 @@ struct VerdictChange {
         }
         var transition = Transition(
             node: identity, incarnation: node.incarnation, life: nodes.coldStates[slot].life, level: level,
-            effectivePolicy: nodes.decisivePolicy(slot, level), from: from, to: to, at: now, evidence: evidence,
-            isJob: node.isJob)
-        if node.isJob, let job = nodes.coldStates[slot].job {
-            transition.run = RunFacts(
-                job, isSuspected: to == .suspected, recovery: nodes.rules(slot).recovery, at: nodes.wallTime(of: now))
-        }
+            effectivePolicy: nodes.decisivePolicy(slot, level), from: from, to: to, at: now, evidence: evidence)
+        nodes.addJob(slot, to: &transition)
         events.append(.transition(transition))
     }
 }

@@ -128,16 +128,6 @@ package struct Inspector<Model: ArrivalModel> {
         return (page, slot < nodes.slots.count ? slot : nil)
     }
 
-    /// Nil if the node is unknown, or no job.
-    package func job(of key: NodeKey, at now: Instant) -> JobStatus? {
-        nodes.slot(of: key).flatMap { jobStatus($0, at: now) }
-    }
-
-    private func jobStatus(_ slot: Int, at now: Instant) -> JobStatus? {
-        guard nodes[slot].isJob else { return nil }
-        return nodes.coldStates[slot].job.map { JobStatus($0, at: nodes.wallTime(of: now)) }
-    }
-
     private func status(ofSlot slot: Int, at now: Instant) -> NodeStatus {
         let (node, model) = (nodes[slot], nodes.models[slot])
         let isHeard = node.state.phase != .new

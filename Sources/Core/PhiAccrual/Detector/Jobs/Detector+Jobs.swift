@@ -79,3 +79,18 @@ extension Detector {
         }
     }
 }
+
+extension DetectorInput {
+    /// Divides decoded frames into heartbeats and pings, and keeps their order.
+    package static func separatingPings(in frames: [Heartbeat], at now: Instant) -> [DetectorInput] {
+        var inputs: [DetectorInput] = []
+        var rest = frames[...]
+        while !rest.isEmpty {
+            let heartbeats = rest.prefix { !$0.isPing }
+            if !heartbeats.isEmpty { inputs.append(.heartbeats(Array(heartbeats), at: now)) }
+            rest = rest.dropFirst(heartbeats.count)
+            if let ping = rest.popFirst() { inputs.append(.ping(JobPing(inFormOf: ping), at: now)) }
+        }
+        return inputs
+    }
+}

@@ -58,8 +58,8 @@ struct JobKeeper {
         let keepsModel = change(slot, in: &nodes, at: now) { job, time in
             finding = job.apply(ping, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
         }
-        let period = nodes.coldStates[slot].job?.period
-        let isUsual = period.map { Rhythm.usualGaps.contains(Double(gap) / Double($0)) } ?? false
+        let period = nodes.job(slot)?.period
+        let isUsual = nodes.job(slot)?.isUsual(gap: gap) == true
         let isExempt = isHeld || learner.isExempt(slot, in: nodes, silence: gap)
         if keepsModel, isUsual, node.state.isWatched, !hadFailed, !isExempt {
             let arrival = Arrival(gap: gap, step: 1)
@@ -98,7 +98,8 @@ struct JobKeeper {
     func endDowntime<Model>(_ slot: Int, from stopped: Int64, to soonest: Instant, in nodes: inout NodeTable<Model>) {
         change(slot, in: &nodes, at: soonest) { job, time in
             job.followClockSetBack(to: time)
-            if stopped < time { job.endDowntime(from: stopped, to: time) }
+            let listeningAgain = time.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
+            if stopped < time { job.endDowntime(from: stopped, to: time, listeningAgain: listeningAgain) }
         }
     }
 
@@ -171,6 +172,11 @@ struct JobKeeper {
             restart: Silence.Restart(lastHeard: min(now, nodes.lastRun(slot) ?? now), countsFrom: now))
         clocks.restored(
             slot, silence, zero: now, expiries: Array(repeating: .earliest, count: nodes.levelCount), in: nodes)
+    }
+
+    /// A goodbye ends the open runs of a job, and its failure.
+    static func leave<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
+        if nodes[slot].isJob { nodes.coldStates[slot].job?.leave() }
     }
 
     /// The node sends numbered heartbeats from now on.

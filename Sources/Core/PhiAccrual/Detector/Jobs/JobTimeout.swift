@@ -17,19 +17,19 @@ struct JobTimeout {
 
     /// Nil if the node is no job.
     @inline(never) init?<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) {
-        guard nodes[slot].isJob, let job = nodes.coldStates[slot].job else { return nil }
+        guard let job = nodes.job(slot) else { return nil }
         func timeoutOfPolicy(_ level: Int) -> Int64? {
             nodes.timeoutOfPolicy(slot, level)?.addingSaturated(job.postponement)
         }
         let policies = nodes.settings.plans.effectivePolicies[Int(nodes[slot].plan)]
         let terms = job.terms
-        let hasOwnInterval = job.announced.terms.every != nil || terms.every != nodes.rules(slot).interval
+        let hasOwnInterval = job.announcesInterval || terms.every != nodes.rules(slot).interval
         let isInLimitedRun = terms.maxDuration != nil && job.hasBegunDueRun
         let yieldsToGroup = !terms.statesDeadline && !hasOwnInterval && !isInLimitedRun
         var rule = Self.rule(of: job, level, under: policies, yieldsToGroup: yieldsToGroup, timeoutOfPolicy)
         // A run that exceeds its stated limit is reported under any policy.
-        if case .ofPolicy = rule, level == 0, terms.maxDuration != nil, let run = job.open.firstToExpire {
-            let limit = run.deadline.subtractingSaturated(job.since)
+        if case .ofPolicy = rule, level == 0, terms.maxDuration != nil, let deadline = job.deadlineOfRuns {
+            let limit = deadline.subtractingSaturated(job.since)
             if limit < timeoutOfPolicy(level) ?? .max { rule = .own(limit) }
         }
         switch rule {
@@ -93,35 +93,12 @@ extension Allowance {
             self.init(time: .zero, cause: .failureReported)
             return
         }
-        guard nodes.followsJob(slot), let job = nodes.coldStates[slot].job else { return nil }
+        guard nodes.followsJob(slot), let job = nodes.job(slot) else { return nil }
         // Before a job's first run, no policy has a timeout for it, so all levels follow the job's own deadline.
         let hasRun = nodes[slot].state.phase != .new
         let own = hasRun ? nil : job.deadline?.subtractingSaturated(job.since)
         let timeout = own ?? nodes.timeout(slot, level) ?? JobTimeout.withoutInterval(atLevel: level)
         let causeOfMiss: Evidence.Cause = hasRun ? .timeout : .joinTimeout
-        self.init(time: .nanoseconds(timeout), cause: job.awaitedRun == nil ? causeOfMiss : .runTimeout)
-    }
-}
-
-extension NodeTable {
-    /// Whether the node's allowance is that of its job. After a goodbye, it has that of any node.
-    func followsJob(_ slot: Int) -> Bool {
-        guard self[slot].isJob else { return false }
-        return self[slot].state.isWatched || self[slot].state.phase == .new && coldStates[slot].job?.due != nil
-    }
-
-    /// A job reports a failure only once, so that stands until its next successful run or its goodbye.
-    func hasFailedJob(_ slot: Int) -> Bool { self[slot].isJob && coldStates[slot].job?.hasFailed == true }
-
-    /// When the job's last successful run ended, or else when it became known; nil if the node is no job.
-    func lastRun(_ slot: Int) -> Instant? {
-        guard self[slot].isJob else { return nil }
-        return coldStates[slot].job.map { instant(ofWallTime: $0.since) }
-    }
-
-    /// In Unix nanoseconds.
-    func wallTime(of instant: Instant) -> Int64 { instant.nanoseconds.addingSaturated(settings.wallOffset) }
-    func instant(ofWallTime time: Int64) -> Instant {
-        Instant(nanoseconds: time.subtractingSaturated(settings.wallOffset))
+        self.init(time: .nanoseconds(timeout), cause: job.awaitsEndOfRun ? .runTimeout : causeOfMiss)
     }
 }

@@ -202,7 +202,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     mutating func leave(_ slot: Int) {
         self[verdictsOf: slot].leave()
-        if records[slot].isJob { coldStates[slot].job?.leave() }
+        JobKeeper.leave(slot, in: &self)
     }
 
     // MARK: Learning

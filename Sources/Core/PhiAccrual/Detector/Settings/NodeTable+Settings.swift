@@ -8,8 +8,8 @@ extension NodeTable {
 
     /// Nil keeps the node for ever.
     func retention(_ slot: Int) -> Duration? {
-        let ofJob = self[slot].isJob ? coldStates[slot].job?.period ?? Job.longestInterval / 3 : nil
-        return rules(slot).retention(forInterval: ofJob ?? models[slot].expectedGap).map { .nanoseconds($0) }
+        let interval = retainedIntervalOfJob(slot) ?? models[slot].expectedGap
+        return rules(slot).retention(forInterval: interval).map { .nanoseconds($0) }
     }
 
     /// Nil if the node may stay away for ever, although it is expected.
@@ -27,20 +27,14 @@ extension NodeTable {
         JobTimeout(slot, level, in: self)?.ownPolicy ?? effectivePolicy(slot, level)
     }
 
-    /// Whether the node is a job whose own rule gives it its timeout, so that φ and budgets say nothing about it.
-    @inline(__always) func hasRuleOfJob(_ slot: Int, _ level: Int) -> Bool {
-        guard self[slot].isJob else { return false }
-        return JobTimeout(slot, level, in: self)?.ownPolicy != nil
-    }
-
     @inline(__always) func threshold(_ slot: Int, _ level: Int) -> Model.Threshold {
         settings.thresholds[Int(self[slot].plan), level]
     }
 
     /// Nil while the node's interval is unknown.
     @inline(__always) func timeout(_ slot: Int, _ level: Int) -> Int64? {
-        guard self[slot].isJob, self[slot].state.phase != .new else { return timeoutOfPolicy(slot, level) }
-        return JobTimeout(slot, level, in: self)?.time
+        guard let ofJob = jobTimeout(slot, level) else { return timeoutOfPolicy(slot, level) }
+        return ofJob.time
     }
 
     @inline(__always) func timeoutOfPolicy(_ slot: Int, _ level: Int) -> Int64? {

@@ -4,6 +4,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
+@testable import PhiJobs
 
 private let (hour, day) = (RunningJob.hour, RunningJob.day)
 

@@ -1,6 +1,7 @@
 import PhiTestSupport
 
 @testable import PhiAccrual
+@testable import PhiJobs
 
 /// One job and its detector, in virtual time. Times are seconds.
 struct RunningJob {

@@ -2,6 +2,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
+@testable import PhiJobs
 
 private let (minute, hour, day) = (60.0, RunningJob.hour, RunningJob.day)
 /// Its clocks are set forward on the 20th day, and back on the 200th.

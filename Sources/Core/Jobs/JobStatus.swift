@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// What a job is waiting for, and why. Times are Unix nanoseconds, and lengths are nanoseconds.
 package struct JobStatus: Hashable, Sendable {
     /// What is stated, by its pings or in the configuration.
@@ -25,7 +27,7 @@ package struct JobStatus: Hashable, Sendable {
     /// As `DueTimes.hoursOff` says.
     package let hoursOff: Int?
 
-    init(_ job: Job, at now: Int64) {
+    package init(_ job: Job, at now: Int64) {
         terms = job.terms
         interval = if case .interval(let interval) = job.dueTimes { interval } else { nil }
         due = job.due

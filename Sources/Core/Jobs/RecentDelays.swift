@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// How late the last runs of a job were, or how long they took, and the limit that follows from that. Times are nanoseconds.

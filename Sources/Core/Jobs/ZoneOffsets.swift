@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// The offsets of a time zone over some years, as plain numbers.

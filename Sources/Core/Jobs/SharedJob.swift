@@ -1,10 +1,11 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// All that one detector knows of a job, for the other detectors of its cluster. Times are Unix nanoseconds.
 ///
 /// A job's next ping may be a month away, so a detector that has missed the last one cannot wait to learn the job itself.
 package struct SharedJob: Hashable, Sendable {
-    private(set) var job: Job
+    package private(set) var job: Job
     /// A pause may have moved the deadline of a job that was suspected before it. Only a success ends that suspicion.
     package private(set) var isSuspected: Bool
 
@@ -12,7 +13,7 @@ package struct SharedJob: Hashable, Sendable {
     package static let maxDelay: Int64 = 3_000_000_000
 
     /// Nil for a job that only the configuration knows.
-    init?(_ job: Job, isSuspected: Bool) {
+    package init?(_ job: Job, isSuspected: Bool) {
         guard job.hasSucceeded || !job.log.runs.isEmpty || !job.open.runs.isEmpty else { return nil }
         self.job = job
         self.isSuspected = isSuspected
@@ -80,30 +81,12 @@ extension SharedJob: BinaryCodable {
     }
 
     /// The layout in which jobs changed last. With a later number, the older detectors of a cluster would refuse the same bytes.
-    package static let layout = StateLayout.runs
+    package static let layout = JobLayout.runs
 
     /// In the layout `SharedJob.layout`.
     package var bytes: [UInt8] {
         var writer = BinaryWriter()
         write(to: &writer)
         return writer.bytes
-    }
-
-    /// Nil if the bytes are damaged, or a later version wrote them.
-    package init?(bytes: [UInt8], layout: UInt32) {
-        guard (StateLayout.runs...StateLayout.current).contains(layout) else { return nil }
-        var reader = BinaryReader(bytes)
-        reader.layout = layout
-        try? self.init(from: &reader)
-    }
-}
-
-extension Inspector {
-    /// Nil unless the node is a job that has sent a ping, and whose last ping was no goodbye.
-    package func sharedJob(of key: NodeKey) -> SharedJob? {
-        guard let slot = nodes.slot(of: key), nodes[slot].isJob, let job = nodes.coldStates[slot].job,
-            nodes[slot].state.phase != .left || job.hasFailed
-        else { return nil }
-        return SharedJob(job, isSuspected: nodes[slot].state.isSuspectedAnywhere)
     }
 }

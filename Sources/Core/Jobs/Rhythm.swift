@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// The interval of a job, as the gaps between its pings show it. Times are nanoseconds.

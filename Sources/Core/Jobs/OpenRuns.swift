@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// The runs of a job that have begun and not ended. Times are Unix nanoseconds.
@@ -100,7 +101,7 @@ extension OpenRuns: BinaryCodable {
 
 extension BinaryReader {
     mutating func runID() throws(CorruptData) -> UInt64? {
-        guard layout >= StateLayout.runs else { return nil }
+        guard layout >= JobLayout.runs else { return nil }
         return try optional { reader throws(CorruptData) in try reader.integer() }
     }
 }

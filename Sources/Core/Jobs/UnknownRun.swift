@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// A run that a downtime of the detector has excused. It may have succeeded, failed, or not happened. Times are Unix nanoseconds.
 package struct UnknownRun: Hashable, Sendable {
     /// When it began, or was due.
@@ -8,7 +10,7 @@ package struct UnknownRun: Hashable, Sendable {
     private static let farAway: Int64 = 1_800_000_000_000
 
     /// Nil if no run was excused, or a later ping has made that irrelevant.
-    init?(of job: Job) {
+    package init?(of job: Job) {
         guard job.isExcusedByDowntime, !job.hasFailed, !job.hasBegunDueRun, let due = job.due else { return nil }
         let deadline: Int64
         if let run = job.log.runs.last, run.status == .unfinished, run.time >= job.since {
@@ -27,9 +29,11 @@ package struct UnknownRun: Hashable, Sendable {
 
 extension Job {
     /// Whether the ping of the run that is due was probably lost in this downtime.
-    func mayHaveRun(from start: Int64, to end: Int64) -> Bool {
+    func mayHaveRun(from start: Int64, to end: Int64, listeningAgain: Int64) -> Bool {
         guard let usual = usualEnd else { return true }
-        guard !wouldHaveBeenHeard(despiteDowntimeFrom: start, to: end) else { return false }
+        guard !wouldHaveBeenHeard(despiteDowntimeFrom: start, to: end, listeningAgain: listeningAgain) else {
+            return false
+        }
         // Many jobs are punctual to the second, and so are restarts by cron.
         let near = min((nextGap ?? .max) / 10, Self.minute)
         let median = usual.lowerBound
@@ -41,12 +45,12 @@ extension Job {
     }
 
     /// Whether the run that is due would have sent a ping outside this downtime.
-    private func wouldHaveBeenHeard(despiteDowntimeFrom start: Int64, to end: Int64) -> Bool {
+    private func wouldHaveBeenHeard(despiteDowntimeFrom start: Int64, to end: Int64, listeningAgain: Int64) -> Bool {
         guard let due else { return false }
         let second: Int64 = 1_000_000_000
         guard terms.schedule == nil else {
             let earliest = due.addingSaturated(min(0, lateness.usual?.lowerBound ?? 0))
-            return end < earliest || endsAfterDowntime(until: end, due: due)
+            return end < earliest || ends(after: listeningAgain, due: due)
                 || start > due.addingSaturated(timeToFirstPing ?? .max)
         }
         // An interval counts from the last run, so a run can be as early as others were late.
@@ -55,12 +59,10 @@ extension Job {
         return end.addingSaturated(lead).addingSaturated(lead) < due
     }
 
-    /// Whether the detector was back before half the time of the quickest run. A downtime includes the time in which nodes connect
-    /// again, but a job connects for each ping.
-    private func endsAfterDowntime(until end: Int64, due: Int64) -> Bool {
+    /// Whether the detector was back before half the time of the quickest run.
+    private func ends(after listeningAgain: Int64, due: Int64) -> Bool {
         guard lateness.count >= 3, let shortest = lateness.shortest, shortest > 0 else { return false }
-        return end.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
-            < due.addingSaturated(shortest / 2)
+        return listeningAgain < due.addingSaturated(shortest / 2)
     }
 
     /// How soon after its due time a run has sent its start, or else its end, with room to spare. Nil if that is unknown.
@@ -80,18 +82,5 @@ extension Job {
         let starts = log.runs.compactMap { run in run.duration.map(run.time.subtractingSaturated) }
         let delays = starts.map { $0.subtractingSaturated(dueTimes.following($0.subtractingSaturated(halfMinute))) }
         return delays.filter { $0 >= -halfMinute }.max() ?? halfMinute
-    }
-}
-
-extension Inspector {
-    /// The jobs whose last run is unknown, and that no level suspects.
-    package var unknownRuns: [(job: NodeIdentity, run: UnknownRun, isPaused: Bool)] {
-        nodes.slots.compactMap { slot in
-            guard nodes.followsJob(slot), !nodes[slot].state.isSuspectedAnywhere,
-                let name = nodes.coldStates[slot].identity,
-                let run = nodes.coldStates[slot].job.flatMap(UnknownRun.init(of:))
-            else { return nil }
-            return (name, run, nodes[slot].isPaused)
-        }
     }
 }

@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// When the runs of a job are due. Times are Unix nanoseconds, and lengths are nanoseconds.
 enum DueTimes {
     /// At the times of a cron expression.

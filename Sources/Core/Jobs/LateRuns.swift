@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// When the last runs ended that came after their deadline. Times are Unix nanoseconds.

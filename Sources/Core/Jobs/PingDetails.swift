@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// What a ping says about its job and its run.

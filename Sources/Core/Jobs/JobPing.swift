@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// What a job says about one of its runs. Unlike a heartbeat, it has no number, so it is never a duplicate or out of order.
@@ -50,25 +51,11 @@ extension JobPing: BinaryCodable {
     }
 }
 
-extension DetectorInput {
-    /// Divides decoded frames into heartbeats and pings, and keeps their order.
-    package static func separatingPings(in frames: [Heartbeat], at now: Instant) -> [DetectorInput] {
-        var inputs: [DetectorInput] = []
-        var rest = frames[...]
-        while !rest.isEmpty {
-            let heartbeats = rest.prefix { !$0.isPing }
-            if !heartbeats.isEmpty { inputs.append(.heartbeats(Array(heartbeats), at: now)) }
-            rest = rest.dropFirst(heartbeats.count)
-            if let ping = rest.popFirst() { inputs.append(.ping(JobPing(inFormOf: ping), at: now)) }
-        }
-        return inputs
-    }
-}
-
 extension Job {
     /// - Parameter isDisturbed: Whether the time since the last success had a pause or a goodbye, so that it teaches nothing.
     /// - Returns: What a successful run has shown.
-    @discardableResult mutating func apply(_ ping: JobPing, at now: Int64, isDisturbed: Bool = false) -> JobFinding? {
+    @discardableResult
+    package mutating func apply(_ ping: JobPing, at now: Int64, isDisturbed: Bool = false) -> JobFinding? {
         switch ping.report {
         case .succeeded: return succeed(ping.details, at: now, isDisturbed: isDisturbed)
         case .started: start(ping.details, at: now)

@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// A node that sends a ping for each run: when its next run is due, and by when that run must have ended.
@@ -18,19 +19,19 @@ package struct Job: Hashable, Sendable {
     }
 
     /// When its last successful run ended, or else when it became known.
-    private(set) var since: Int64
+    package private(set) var since: Int64
     /// Nil while no schedule or interval is known.
-    private(set) var due: Int64?
+    package private(set) var due: Int64?
     private(set) var margin: Int64 = 0
     private(set) var open = OpenRuns()
     /// Whether a run has failed since the last successful one.
-    private(set) var hasFailed = false
-    private(set) var hasSucceeded = false
+    package private(set) var hasFailed = false
+    package private(set) var hasSucceeded = false
     /// By how much excuses have moved the due time since then.
-    private(set) var postponement: Int64 = 0
+    package private(set) var postponement: Int64 = 0
     private var usedExcuses: UInt8 = 0
     /// The interval, or the longest gap of the schedule, at which `lateness` was learned.
-    private(set) var period: Int64?
+    package private(set) var period: Int64?
 
     private(set) var announced = AnnouncedTerms()
     private var configured = JobTerms()
@@ -42,7 +43,7 @@ package struct Job: Hashable, Sendable {
     private(set) var log = RunLog()
 
     /// Stands in for an unknown interval where nothing may last for ever. A monthly job runs again before it has passed.
-    static let longestInterval: Int64 = 32 * day
+    package static let longestInterval: Int64 = 32 * day
     private static let day: Int64 = 86_400_000_000_000
     static let minute: Int64 = 60_000_000_000
     /// A run that is late by more than so many margins may have been repeated by hand.
@@ -50,10 +51,10 @@ package struct Job: Hashable, Sendable {
     /// After so many runs, a change of the interval is news.
     private static let runsOfSettledInterval = 16
 
-    init(at now: Int64) { since = now }
+    package init(at now: Int64) { since = now }
 
     var isExcusedByDowntime: Bool { usedExcuses & Excuse.downtime.rawValue != 0 }
-    var terms: JobTerms { announced.terms.overriding(configured) }
+    package var terms: JobTerms { announced.terms.overriding(configured) }
 
     var dueTimes: DueTimes? {
         let terms = terms
@@ -62,7 +63,7 @@ package struct Job: Hashable, Sendable {
     }
 
     /// Nil while neither a due time is known nor a run is open.
-    var deadline: Int64? { awaitedRun?.deadline ?? due?.addingSaturated(margin) }
+    package var deadline: Int64? { awaitedRun?.deadline ?? due?.addingSaturated(margin) }
 
     /// The open run that gives the job its deadline; nil if the due time does.
     var awaitedRun: OpenRuns.Run? {
@@ -71,7 +72,7 @@ package struct Job: Hashable, Sendable {
     }
 
     /// A run that began before the last success is not the one that is due.
-    var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
+    package var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
 
     /// Whether a run that ends now is too late to be the one that is due.
     func hasMissedRun(at now: Int64) -> Bool {
@@ -84,7 +85,7 @@ package struct Job: Hashable, Sendable {
 
     // MARK: Terms
 
-    mutating func configure(_ terms: JobTerms, at now: Int64) {
+    package mutating func configure(_ terms: JobTerms, at now: Int64) {
         guard terms != configured else { return }
         changeTerms(at: now) { $0.configured = terms }
     }
@@ -183,7 +184,7 @@ package struct Job: Hashable, Sendable {
     }
 
     /// A goodbye ends all open runs, and the suspicion that a failed run has caused.
-    mutating func leave() {
+    package mutating func leave() {
         abandonRuns { _ in true }
         hasFailed = false
     }
@@ -283,7 +284,7 @@ package struct Job: Hashable, Sendable {
     /// the pause began: a window in every night must not hide a job that has stopped. A run that has begun is never excused, because
     /// the detector has listened, and knows that the run has not ended.
     /// - Parameter timeout: That of the first level.
-    mutating func endPause(from start: Int64, to end: Int64, timeout: Int64) {
+    package mutating func endPause(from start: Int64, to end: Int64, timeout: Int64) {
         guard !hasBegunDueRun else { return }
         let isOverdue = since.addingSaturated(timeout) <= end
         let coversRun = usualEnd.map { start <= $0.lowerBound && $0.lowerBound <= end } ?? false
@@ -293,16 +294,20 @@ package struct Job: Hashable, Sendable {
     }
 
     /// A downtime of the detector excuses a run whose ping it has probably lost, once in a silence.
-    mutating func endDowntime(from start: Int64, to end: Int64) {
+    /// - Parameter listeningAgain: When pings could arrive again. The downtime lasts longer, until nodes can have reconnected, but a job
+    ///   connects for each ping.
+    package mutating func endDowntime(from start: Int64, to end: Int64, listeningAgain: Int64) {
         let lost = open.runs.filter { $0.mayHaveEnded(from: start, to: end, usual: durations.usual) }
-        let isDueRunLost = hasBegunDueRun ? lost.contains { $0.lastStart >= since } : mayHaveRun(from: start, to: end)
+        let isDueRunLost =
+            hasBegunDueRun
+            ? lost.contains { $0.lastStart >= since } : mayHaveRun(from: start, to: end, listeningAgain: listeningAgain)
         guard isDueRunLost || !lost.isEmpty, use(.downtime) else { return }
         abandonRuns(where: lost.contains)
         if isDueRunLost { excuseRuns(until: end) }
     }
 
     /// If the wall clock was set back before the last run, the job would otherwise have no deadline until it is there again.
-    mutating func followClockSetBack(to now: Int64) {
+    package mutating func followClockSetBack(to now: Int64) {
         if now < since { beginSilence(at: now) }
         open.followClockSetBack(to: now)
         updateDeadlinesOfRuns()
@@ -361,7 +366,7 @@ extension Job: BinaryCodable {
     }
 
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        guard reader.layout > StateLayout.jobs else {
+        guard reader.layout > JobLayout.first else {
             self.init(try FormerJob(from: &reader))
             return
         }
@@ -399,7 +404,7 @@ extension Job: BinaryCodable {
 
     /// Gives a job of version 0.3.0 its times.
     /// - Parameter postponement: By how much a pause or a downtime had moved its deadline.
-    mutating func place(since: Int64, hasSucceeded: Bool, postponement: Int64) {
+    package mutating func place(since: Int64, hasSucceeded: Bool, postponement: Int64) {
         self.since = since
         self.hasSucceeded = hasSucceeded
         self.postponement = postponement

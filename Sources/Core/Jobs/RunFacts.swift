@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// What an alert needs to know about the runs of a job, just after a verdict. Times are Unix nanoseconds.
 package struct RunFacts: Hashable, Sendable {
     /// When the first run after the last success is or was due; nil if that is unknown.
@@ -18,12 +20,12 @@ package struct RunFacts: Hashable, Sendable {
     /// After a missed run, as `DueTimes.hoursOff` says.
     package private(set) var hoursOff: Int?
 
-    init(_ job: Job, isSuspected: Bool, recovery: RecoveryRule, at now: Int64) {
+    package init(_ job: Job, isSuspected: Bool, successesNeeded: Int, at now: Int64) {
         due = job.due
         started = job.hasFailed ? nil : job.awaitedRun?.firstStart
         lastSuccess = job.hasSucceeded ? job.since : nil
         followsUnfinished = job.log.runs.suffix(2).map(\.status) == [.unfinished, .succeeded]
-        successesNeeded = recovery.minConsecutive
+        self.successesNeeded = successesNeeded
         guard isSuspected else { return }
         let failure = job.hasFailed ? job.log.runs.last { $0.status == .failed } : nil
         failed = min(now, failure?.time ?? job.deadline ?? now)

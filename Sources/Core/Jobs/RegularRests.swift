@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// Notices that a job without a schedule misses its runs at the same time of every day or every week. Such a job most likely rests

@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// One run of a job.

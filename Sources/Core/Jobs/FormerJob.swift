@@ -1,6 +1,7 @@
+import PhiBasics
 import PhiBinaryCoding
 
-/// A job as `StateLayout.jobs` stores it. Times are nanoseconds.
+/// A job as `JobLayout.first` stores it. Times are nanoseconds.
 struct FormerJob {
     let announced, configured, learned: Int64?
     /// Pings in a row without an announcement.

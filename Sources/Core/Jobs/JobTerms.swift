@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiBinaryCoding
 
 /// What a user states about a job, in a ping or in the configuration. Times are nanoseconds, and nil means that nothing is stated.
@@ -18,7 +19,7 @@ package struct JobTerms: Hashable, Sendable {
     package var hasTiming: Bool { schedule != nil || every != nil }
 
     /// Whether they say more about the deadline than an interval does, so that a plain timeout would contradict them.
-    var statesDeadline: Bool { schedule != nil || grace != nil }
+    package var statesDeadline: Bool { schedule != nil || grace != nil }
 
     /// These terms, with the others for what they leave open. An interval also overrides a schedule of the others.
     package func overriding(_ others: JobTerms) -> JobTerms {
@@ -156,11 +157,6 @@ extension AnnouncedTerms: BinaryCodable {
 }
 
 extension BinaryReader {
-    /// A time above zero, in nanoseconds.
-    mutating func optionalTime() throws(CorruptData) -> Int64? {
-        try optional { reader throws(CorruptData) in try reader.integer(in: 1...Int64.max) }
-    }
-
     /// What `BinaryWriter.write(times:)` wrote.
     mutating func times(atMost limit: Int, in range: ClosedRange<Int64>) throws(CorruptData) -> [Int64] {
         var times: [Int64] = []

@@ -1,0 +1,62 @@
+import PhiBinaryCoding
+
+// How a job comes back from a persisted node, from a checkpoint, and from another detector.
+
+extension JobKeeper {
+    func restore<Model>(_ slot: Int, from saved: SavedNode<Model>, in nodes: inout NodeTable<Model>) {
+        guard let job = saved.coldState.job else { return }
+        nodes[slot].isJob = true
+        nodes.coldStates[slot].job = job
+    }
+
+    /// The runs of a job keep to the wall clock, so the detector's downtime counts unless it may hide one.
+    ///
+    /// - Parameters:
+    ///   - stopped: When the node was persisted, as far as its last arrival shows that.
+    ///   - observedUntil: The earlier run listened at least until then.
+    ///   - soonest: The instant by which nodes can have reconnected.
+    /// - Returns: When the job ran last; nil if the node's allowance is not that of a job.
+    func resume<Model>(
+        _ slot: Int, _ countdown: Countdown, of stored: WatchedNode, stopped: Instant, observedUntil: Instant,
+        soonest: Instant, in nodes: inout NodeTable<Model>
+    ) -> Instant? {
+        guard nodes[slot].isJob else { return nil }
+        let wallTime = countdown.wallTime ?? nodes.wallTime(of: stopped)
+        let lastRun = wallTime.subtractingSaturated(countdown.silence)
+        if countdown.wallTime == nil {
+            // Version 0.3.0 stored how much of its timeout the job had used. In a pause, that clock stood still.
+            let used = stored.isPaused ? nil : countdown.used.first
+            let postponement = max(0, countdown.silence.subtractingSaturated(used ?? .max))
+            nodes.coldStates[slot].job?.place(
+                since: lastRun, hasSucceeded: stored.state.phase != .new, postponement: postponement)
+        }
+        guard nodes.followsJob(slot) else { return nil }
+        let startOfDowntime = observedUntil > .earliest ? max(wallTime, nodes.wallTime(of: observedUntil)) : wallTime
+        endDowntime(slot, from: startOfDowntime, to: soonest, in: &nodes)
+        return nodes.instant(ofWallTime: lastRun)
+    }
+
+    /// A restored clock has the time that a node had left. That of a job follows the job's own deadline instead.
+    func restoreDeadline<Model>(_ slot: Int, in nodes: NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant) {
+        if nodes[slot].isJob { clocks.jobChanged(slot, in: nodes, at: now) }
+    }
+}
+
+extension SavedNode {
+    /// In a checkpoint of version 0.3.0, a job has no times of its own.
+    mutating func placeFormerJob(layout: UInt32) {
+        guard record.isJob, layout == StateLayout.jobs else { return }
+        let lastRun = min(record.arrivedAt, former.silentSince ?? .never)
+        coldState.job?.place(since: lastRun.nanoseconds, hasSucceeded: record.state.phase != .new, postponement: 0)
+    }
+}
+
+extension SharedJob {
+    /// Nil if the bytes are damaged, or a later version wrote them.
+    package init?(bytes: [UInt8], layout: UInt32) {
+        guard (StateLayout.runs...StateLayout.current).contains(layout) else { return nil }
+        var reader = BinaryReader(bytes)
+        reader.layout = layout
+        try? self.init(from: &reader)
+    }
+}
