@@ -76,7 +76,7 @@ extension SavedIncidents {
             if version == 1 { _ = try reader.integer(UInt64.self) }  // the epoch of the event log
             level = try reader.text()
         }
-        if version > 1 { lastEventTime = try reader.optionalTime() }
+        if version > 1 { lastEventTime = try reader.optionalTimestamp() }
         for _ in 0..<(try reader.count(ofBytes: 4)) { closed.append(try reader.incident()) }
         for _ in 0..<(try reader.count(ofBytes: 8)) {
             var entry = Open(incident: try reader.incident())
@@ -93,7 +93,7 @@ extension SavedIncidents {
                 entry.longestPhase = try reader.duration()
                 if try reader.bool() { entry.largest = try reader.incident() }
             }
-            if version > 2 { entry.onset = try reader.optionalTime() }
+            if version > 2 { entry.onset = try reader.optionalTimestamp() }
             if version > 3 { entry.isPartial = try reader.bool() }
             open.append(entry)
         }
@@ -197,7 +197,7 @@ extension BinaryReader {
         return incident
     }
 
-    fileprivate mutating func optionalTime() throws(CorruptData) -> Timestamp? {
+    fileprivate mutating func optionalTimestamp() throws(CorruptData) -> Timestamp? {
         try bool() ? Timestamp(unixNanoseconds: try integer()) : nil
     }
 
@@ -225,7 +225,7 @@ extension BinaryReader {
         var node = SavedIncidents.Node(verdict: try verdict())
         if try bool() { node.verdict.failure = try text() }
         node.verdict.timeout = try duration()
-        if let end = try optionalTime() { node.pause = Incident.Pause(until: end, reason: try text()) }
+        if let end = try optionalTimestamp() { node.pause = Incident.Pause(until: end, reason: try text()) }
         node.failures = try tally()
         node.longestPhase = try duration()
         guard version > 2 else { return node }
