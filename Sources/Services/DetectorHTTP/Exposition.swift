@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiDurableFiles
 
 /// The text formats that Prometheus scrapes.
 ///
@@ -65,6 +66,30 @@ struct Exposition {
         if let count { line("\(count)", labels) }
     }
     mutating func add(_ isTrue: Bool, _ labels: Labels = [:]) { line(isTrue ? "1" : "0", labels) }
+
+    /// A sample with the value 1.
+    /// - Parameter foreign: Labels whose names a node has chosen.
+    mutating func addInfo(_ labels: Labels, foreign: [String: String]) {
+        line("1", Array(labels) + Self.withValidNames(foreign).sorted { $0.key < $1.key })
+    }
+
+    /// Prometheus refuses a whole scrape for one name that is invalid, or that a sample has twice. Each name gets the prefix
+    /// `label_`, and `_` for each invalid character. Of names that become equal, the changed ones also get a hash.
+    private static func withValidNames(_ labels: [String: String]) -> [String: String] {
+        func validName(_ name: String) -> String {
+            let characters = name.unicodeScalars.map { Character($0) }
+            return String(characters.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" })
+        }
+        let namesakes = Dictionary(grouping: labels.keys, by: validName)
+        var valid: [String: String] = [:]
+        for (name, value) in labels.sorted(by: { $0.key < $1.key }) {
+            let plain = validName(name)
+            let needsHash = name != plain && namesakes[plain]?.count != 1
+            let suffix = needsHash ? "_\(fingerprint([name]).prefix(6))" : ""
+            valid["label_\(plain)\(suffix)"] = value
+        }
+        return valid
+    }
 
     mutating func add(_ histogram: DurationHistogram, _ labels: Labels = [:]) {
         var count: Int64 = 0

@@ -22,7 +22,7 @@ struct Metrics: Sendable {
                 text.addReception(detector)
             }
             text.addEvents(service)
-            text.addIncidents(service.incidents)
+            text.addIncidents(service.incidents, scope: service.alertScope)
             text.addCondition(service)
             text.addProblems(service.problems)
             text.addSecurity(service.security)
@@ -86,6 +86,11 @@ extension Exposition {
                 add(state == status.state, ["group": group, "node": node, "level": level, "state": state.rawValue])
             }
         }
+        gauge("phi_node_labels", "Always 1. Each label of the node, such as team, is a label with the prefix label_.")
+        for (group, node, status) in nodes {
+            let labels = status.identity.flatMap { detector.labels[$0] } ?? [:]
+            addInfo(["group": group, "node": node], foreign: labels)
+        }
     }
 
     fileprivate mutating func addReception(_ detector: ServiceMeasurements.OfDetector) {
@@ -132,7 +137,11 @@ extension Exposition {
         add(service.subscribers)
     }
 
-    fileprivate mutating func addIncidents(_ incidents: IncidentStatistics) {
+    fileprivate mutating func addIncidents(_ incidents: IncidentStatistics, scope: String?) {
+        gauge(
+            "phi_alert_scope_info",
+            "Always 1, once the open incidents are known. Detectors with the same scope report the same incidents.")
+        if let scope, incidents.open != nil { add(true, ["scope": scope]) }
         gauge("phi_incidents_open", "Number of open incidents. A pause silences an incident.")
         for kind in Incident.Kind.allCases {
             for isSilenced in [false, true] {

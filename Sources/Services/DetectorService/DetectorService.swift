@@ -40,6 +40,7 @@ package final class DetectorService: Service {
     )
         throws
     {
+        http.writeRuntimeFile()
         try self.init(configuration, with: source, http: http, access: access, clocks: .system, logger: logger)
     }
 
@@ -67,7 +68,8 @@ package final class DetectorService: Service {
         let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
             requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: clocks.now),
-            limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
+            limits: LimitLedger(configuration.limits), delivered: delivered, access: access,
+            configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger), clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
         let cluster = try Self.linkToCluster(configuration, recovered, agreedClock, links)
@@ -144,6 +146,7 @@ package final class DetectorService: Service {
 
     /// Applies another configuration, as far as that is possible without a restart.
     package func reload(_ reload: Reload) {
+        monitor.links.configurationWatch.noteReload(of: reload.configuration.provenance.file)
         requests.put(.request(.reload(reload)))
         incidents.reload(reload.configuration)
     }

@@ -1,3 +1,5 @@
+import PhiDurableFiles
+import PhiPlatform
 import PhiZeroMQ
 
 /// Endpoints as bound and connected, with wildcards resolved.
@@ -18,6 +20,13 @@ package enum HTTPBinding: Hashable, Sendable {
 
     package var address: String? { if case .bound(let address) = self { address } else { nil } }
     var failure: String? { if case .failed(let reason) = self { reason } else { nil } }
+
+    /// Writes the address, or `off`, to `phi-http` in the runtime directory, if there is one. The health check of the container
+    /// image reads it, because only the detector knows which of its options, variables, and files has set the address.
+    func writeRuntimeFile() {
+        guard let folder = environmentValue("RUNTIME_DIRECTORY")?.prefix(while: { $0 != ":" }) else { return }
+        try? DurableFile(path: "\(folder)/phi-http", layout: .text).write(Array("\(address ?? "off")\n".utf8))
+    }
 }
 
 extension ServiceEndpoints {

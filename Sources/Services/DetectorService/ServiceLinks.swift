@@ -14,6 +14,7 @@ struct ServiceLinks: Sendable {
     let limits: LimitLedger
     let delivered: DeliveredBytes
     let access: AccessControl
+    let configurationWatch: ConfigurationWatch
     let clocks: ServiceClocks
     let logger: Logger
     let downNodes = DownNodes()

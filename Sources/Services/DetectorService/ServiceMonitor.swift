@@ -42,6 +42,7 @@ package struct ServiceMonitor: Sendable {
             limits: links.limits.status(at: now), subscribers: links.limits.subscribers, feed: feed, detector: detector,
             security: links.access.status, cluster: cluster?.status, incidents: incidents.statistics)
         measurements.problems = problems
+        measurements.alertScope = incidents.notifier.scope
         return measurements
     }
 
@@ -139,6 +140,8 @@ package struct ServiceMeasurements: Sendable {
         package var pendingRequests: Int
         /// From instants to Unix time, in nanoseconds.
         package var wallOffset: Int64
+        /// The labels of the nodes that the census describes.
+        package var labels: [NodeIdentity: [String: String]] = [:]
     }
     package var levels: [String]
     package var listening: Listening
@@ -152,10 +155,23 @@ package struct ServiceMeasurements: Sendable {
     package var security = SecurityStatus()
     package var cluster: ClusterStatus?
     package var incidents = IncidentStatistics()
+    package var alertScope: String?
 }
 
 /// A census that the detector loop works on, one step in each turn.
 struct PendingCensus: Sendable {
     var census: NodeCensus
+    var labels: [NodeIdentity: [String: String]] = [:]
     var deliver: @Sendable (ServiceMeasurements.OfDetector) -> Void
+
+    /// Does the next step, and looks up the labels of the nodes that this step has described.
+    /// - Returns: Whether the census is complete.
+    mutating func proceed<Model>(in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Bool {
+        let described = census.nodes.count
+        let isComplete = fleet.detector.inspector.proceed(with: &census, at: now)
+        for case let node? in census.nodes[described...].map(\.identity) {
+            labels[node] = fleet.presentLabels(of: node)
+        }
+        return isComplete
+    }
 }

@@ -14,6 +14,7 @@ extension ServiceConfiguration {
     /// How far a running service can change from `old` to this configuration.
     package func changes(from old: ServiceConfiguration) -> Reload {
         var reload = Reload(configuration: old)
+        reload.configuration.provenance.file = provenance.file
         for key in ConfigurationKey.all {
             if case .applied(let apply) = key.reload { apply(self, &reload) }
         }

@@ -21,8 +21,12 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var control: [Endpoint] = ["tcp://127.0.0.1:7712"]
     /// The detector that evaluates arrivals, with the profile for new nodes.
     package var model = DetectorSpec.adaptive(.init(profile: NetworkProfile.any?.lateness))
-    /// Name or path of that profile; nil without a profile.
-    package var profile: String? = "any"
+    package var provenance = Provenance()
+    /// Name or path of the model's profile; nil without a profile.
+    package var profile: String? {
+        get { provenance.profile }
+        set { provenance.profile = newValue }
+    }
     /// The levels with their policies: global, per group, and per node.
     package var policies = PolicyTable(levels: Level.standard(for: .adaptive(.init())))
     /// Nodes that should send heartbeats, each once, in the order in which they were stated.

@@ -15,8 +15,10 @@ import Testing
         start: .seconds(7), processorTime: .seconds(2), residentBytes: 9, descriptors: 3, maxDescriptors: 4)
 
     /// Has a sample of each family.
-    private func metrics(node: String = "a") -> Metrics {
+    private func metrics(node: String = "a", labels: [String: String] = ["team": "db"]) -> Metrics {
         let watch = Watch.trusting(node)
+        let census = watch.census(at: watch.lastArrival + .milliseconds(100))
+        let labelsByNode = Dictionary(uniqueKeysWithValues: census.nodes.compactMap(\.identity).map { ($0, labels) })
         var feed = FeedStatistics(levels: [
             .init(transitions: [.suspected: 5], suspicions: .init(mistakes: 2, closingMistakes: 1, outages: 4))
         ])
@@ -35,10 +37,10 @@ import Testing
             limits: [.init(name: "limits.nodes", limit: 10, used: 1, refused: 0, isRefusing: false)], subscribers: 1,
             feed: feed,
             detector: .init(
-                status: status, census: watch.census(at: watch.lastArrival + .milliseconds(100)), pendingRequests: 0,
-                wallOffset: .seconds(1000)), cluster: ClusterStatus(name: "c", detector: "d"),
+                status: status, census: census, pendingRequests: 0,
+                wallOffset: .seconds(1000), labels: labelsByNode), cluster: ClusterStatus(name: "c", detector: "d"),
             incidents: IncidentStatistics(
-                open: [rack], receivers: [.init(name: "ops", kind: "slack")]))
+                open: [rack], receivers: [.init(name: "ops", kind: "slack")]), alertScope: "site")
         return Metrics(process: Self.process, http: .init(), service: service)
     }
 
@@ -59,7 +61,7 @@ import Testing
 
     private static func rows(of text: String) -> String {
         text.matches(of: /# HELP (\w+) (.*)\n# TYPE \w+ (\w+)\n(\w.*)/).map { family in
-            let labels = family.4.matches(of: /(\w+)="/).filter { $0.1 != "le" }.map { "`\($0.1)`" }
+            let labels = family.4.matches(of: /(\w+)=\x22/).filter { $0.1 != "le" }.map { "`\($0.1)`" }
             return "| `\(family.1)` | \(family.3) | \(labels.joined(separator: ", ")) | \(family.2) |\n"
         }.joined()
     }
@@ -82,6 +84,17 @@ import Testing
     @Test func `escape names`() {
         let text = metrics(node: "\\{\"\u{301}ü}").text(in: .text)
         #expect(text.contains("node=\"\\\\{\\\"\u{301}ü}\""))
+    }
+
+    @Test(
+        arguments: [
+            ([:], ""),
+            (["node": "x", "app.kubernetes.io/name": "\""], #",label_app_kubernetes_io_name="\"",label_node="x""#),
+            (["a_b": "1", "a.b": "2"], #",label_a_b="1",label_a_b_2e7336="2""#),
+            (["a_b": "1", "a.b": "2", "a_b_2e7336": "3"], #",label_a_b="1",label_a_b_2e7336="3""#),
+        ] as [([String: String], String)])
+    func `give the labels of a node valid and distinct names`(labels: [String: String], expected: String) {
+        #expect(metrics(labels: labels).text(in: .text).contains("node=\"a\"\(expected)} 1\n"))
     }
 
     @Test(arguments: [

@@ -167,13 +167,13 @@ struct RequestHandler {
 
     mutating func continueCensus<Model>(of fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake) {
         guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
-        guard fleet.detector.inspector.proceed(with: &pending.census, at: links.now) else {
+        guard pending.proceed(in: fleet, at: links.now) else {
             return pendingCensus = pending
         }
         pending.deliver(
             .init(
                 status: status(fleet, intake), census: pending.census, pendingRequests: requestCount,
-                wallOffset: fleet.wallOffset))
+                wallOffset: fleet.wallOffset, labels: pending.labels))
     }
 
     // MARK: Queries

@@ -48,6 +48,7 @@ package struct ConfigurationSources: Sendable {
         for option in options { builder.parse(option.written) }
         builder.finish(lateness: lateness)
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
+        builder.configuration.provenance.file = file.flatMap { LoadedFile(path: $0.name, contents: $0.contents) }
         return EffectiveConfiguration(
             builder,
             warnings: warnings + builder.formerNameWarnings + builder.configuration.policies.warnings

@@ -1,0 +1,35 @@
+import PhiPlainText
+import PhiPlatform
+
+/// The file from which a configuration was read, as it was then.
+package struct LoadedFile: Hashable, Sendable {
+    package let path: String
+    private let contentHash: Int
+
+    /// Nil for a pipe, which can be read only once.
+    init?(path: String, contents: [UInt8]) {
+        guard FileStatus(of: path)?.isRegular == true else { return nil }
+        self.path = path
+        contentHash = String(fileBytes: contents, keepingLineEnds: true).hashValue
+    }
+
+    /// Reads the file again. A file that cannot be read has no new contents that a reload could apply.
+    package func hasChanged() -> Bool {
+        guard FileStatus(of: path)?.isRegular == true,
+            let text = readText(of: path, size: ConfigurationSources.maxFileSize + 1)
+        else { return false }
+        return text.hashValue != contentHash
+    }
+}
+
+extension ServiceConfiguration {
+    /// Where the values of a configuration came from.
+    package struct Provenance: Hashable, Sendable {
+        var profile: String? = "any"
+        /// It is no setting, so configurations that differ only in their files are equal.
+        package var file: LoadedFile?
+
+        package static func == (lhs: Provenance, rhs: Provenance) -> Bool { lhs.profile == rhs.profile }
+        package func hash(into hasher: inout Hasher) { hasher.combine(profile) }
+    }
+}
