@@ -63,7 +63,10 @@ struct Admission: Sendable {
                 )
             }
             guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else { return nil }
-            throw refusal(.unauthorized, "a token is required: send the header 'Authorization: Bearer TOKEN'")
+            throw refusal(
+                .unauthorized,
+                "a token is required: make one with 'phi keygen --token NAME', and send the header 'Authorization: Bearer TOKEN'"
+            )
         }
         let words = header.split(separator: " ")
         guard words.count == 2, words[0].lowercased() == "bearer",

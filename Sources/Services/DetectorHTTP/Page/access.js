@@ -12,6 +12,7 @@ export function setRights(hello) {
 export function askForToken(reason) {
   update($('token-note'), reason);
   $('no-tokens').hidden = granted.tokens;
+  $('token-source').hidden = !granted.tokens;
   if (!$('sign-in').open) $('sign-in').showModal();
 }
 

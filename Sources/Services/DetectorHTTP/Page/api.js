@@ -7,8 +7,10 @@ export function setToken(token, isLasting) {
   (isLasting ? localStorage : sessionStorage).setItem('token', token.trim());
 }
 
+export const savedToken = () => sessionStorage.getItem('token') || localStorage.getItem('token');
+
 async function send(address, options) {
-  const token = sessionStorage.getItem('token') || localStorage.getItem('token');
+  const token = savedToken();
   // Behind a proxy without TLS, this header is all that tells the page from another site.
   const headers = { 'Phi-Page': '1', ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
   const response = await fetch(`api/v1/${address}`, { ...options, headers, cache: 'no-store' });

@@ -1,6 +1,6 @@
 // Connects the stream with the views. The detector decides all that they say; the page only lets its countdowns run.
 import { askForToken, onToken, setRights } from './access.js';
-import { Stream, get } from './api.js';
+import { Stream, get, savedToken } from './api.js';
 import { Refresher } from './bars.js';
 import { duration, hasClock, now, setClock, time } from './clock.js';
 import { $, counted, paragraph, update } from './dom.js';
@@ -26,6 +26,13 @@ let lastPause, lastBeacon;
 function showBanners(sentences, { isOffline }) {
   document.body.classList.toggle('offline', isOffline);
   update($('banners'), ...sentences.map((sentence) => paragraph(sentence)));
+}
+
+function explain(error) {
+  if (!error?.status) return 'No connection to the detector. Trying again.';
+  // The detector's own sentence is for programs, which send a header.
+  if (error.status === 401 && error.code && !savedToken()) return 'This detector shows its nodes only to people who have a token.';
+  return `The detector refused: ${error.message}.`;
 }
 
 const stream = new Stream({
@@ -75,7 +82,7 @@ const stream = new Stream({
       return connect();
     }
     const age = lastBeacon ? ` This page shows the state of ${time(lastBeacon)}.` : '';
-    const reason = error?.status ? `The detector refused: ${error.message}.` : 'No connection to the detector. Trying again.';
+    const reason = explain(error);
     showBanners([reason + age], { isOffline: true });
     headline.showOffline();
     if (error?.status === 401 || error?.status === 403) askForToken(reason);
