@@ -4,20 +4,45 @@
 groups:
   - name: phi-incidents
     rules:
-      # The second part keeps the alert firing while the detector restarts or does not answer, because that says nothing about nodes.
-      - alert: PhiIncident
+      # The incidents that need a person, with the scope of the detector that reports them. Detectors before version 0.7 have no scope.
+      - record: scope:phi_incident_nodes:max
         expr: |
           max without (silenced, summary) (phi_incident_nodes{silenced="false"})
-            or (
-              max without (alertname, alertstate, severity) (ALERTS{alertname="PhiIncident"})
-                and on (job, instance) up
-                unless on (job, instance) phi_incidents_open
+            * on (job, instance) group_left (scope) topk by (job, instance) (1, phi_alert_scope_info)
+          or on (job, instance) max without (silenced, summary) (phi_incident_nodes{silenced="false"})
+
+      # An incident is one alert, whichever targets report it. The alert keeps the labels of the target that reported it first.
+      # The four parts of the rule say:
+      #  1. An alert goes on while any target reports its incident.
+      #  2. It goes on while a detector of its scope has an incident about its subject. Detectors may give that incident different ids.
+      #  3. It goes on while no detector of its scope answers, because that says nothing about nodes. Each shard has its own scope.
+      #     A scope that is gone for good loses its alerts after 15 minutes, if all targets of the job answer.
+      #  4. An incident without an alert gets one.
+      - alert: PhiIncident
+        expr: |
+          max without (alertname, alertstate, severity) (
+            (
+              ALERTS{alertname="PhiIncident"} * on (job, incident) group_left () max by (job, incident) (scope:phi_incident_nodes:max)
+            ) or on (job, incident) (
+              ALERTS{alertname="PhiIncident"} and on (job, scope, kind, subject, group) scope:phi_incident_nodes:max
+            ) or on (job, incident) (
+              ALERTS{alertname="PhiIncident"}
+                unless on (job, scope) phi_alert_scope_info
+                unless (
+                  ALERTS{alertname="PhiIncident"}
+                    unless on (job, scope) last_over_time(phi_alert_scope_info[15m])
+                    and on (job) count by (job) (up) == count by (job) (count without (kind, silenced) (phi_incidents_open))
+                )
+            ) or on (job, incident) topk by (job, scope, kind, subject, group) (1,
+              scope:phi_incident_nodes:max unless on (job, scope, kind, subject, group) ALERTS{alertname="PhiIncident"}
             )
+          )
         labels:
           severity: '{{ if eq $labels.kind "unstable" }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: >-
-            {{ with printf "phi_incident_nodes{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}The
+            {{ with printf "phi_incident_nodes{incident=%q} or phi_incident_nodes{job=%q, kind=%q, subject=%q}"
+            $labels.incident $labels.job $labels.kind $labels.subject | query }}{{ . | first | label "summary" }}{{ else }}The
             incident about {{ $labels.subject }} was open when the detector last answered{{ end }}
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phiincident
           runbook: >-

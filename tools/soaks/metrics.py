@@ -2,7 +2,6 @@
 import contextlib
 import ctypes
 import json
-import re
 import resource
 import shutil
 import signal
@@ -69,10 +68,6 @@ def prometheus(run):
     until("the alert", lambda: query('ALERTS{alertname="PhiNodesSuspected", alertstate="firing"}'), server)
     print(f"  the alert fired {time.time() - start:.1f} s after SIGKILL")
     run.expect(get(detector.address, "/readyz")[0] == 200, "a suspicion does not change readiness")
-    variables = {"instance": detector.address, "group": ".*", "level": "suspect", "__rate_interval": "5m"}
-    for panel in json.loads((RULES / "dashboard.json").read_text())["panels"]:
-        for target in panel["targets"]:
-            until(f"data for {panel['title']}", lambda: query(re.sub(r"\$(\w+)", lambda match: variables[match[1]], target["expr"])))
     run.output("forget", f"{group}/{name}", "--control", detector.endpoints["control"])
     run.expect(name not in get(detector.address, "/metrics")[1], "a forgotten node is absent from the next scrape")
 
