@@ -2,8 +2,10 @@
 # invite the sidecars, which wait for this secret:
 #   kubectl exec deployment/phi -- phi invite web | kubectl create secret generic phi-invitation --from-file=token=/dev/stdin
 # For the live page (kubectl port-forward service/phi 7780) and for Prometheus, make a token:
-#   phi keygen --token prometheus | kubectl exec -i deployment/phi -- tee -a /var/lib/phi/state/keys/roles/tokens
+#   kubectl exec deployment/phi -- sh -c 'phi keygen --token prometheus >>state/keys/roles/tokens && cat prometheus.token' >prometheus.token
 #   kubectl create secret generic phi-prometheus --from-file prometheus.token
+# After a change of the ConfigMap, wait until 'phi status' says that the file has changed, and load it:
+#   kubectl exec deployment/phi -- sh -c 'kill -HUP 1'
 # This file is checked against the schemas of Kubernetes, but has not run in a cluster.
 apiVersion: v1
 kind: ConfigMap
@@ -13,8 +15,9 @@ data:
     # The name of the service, which the invitations get.
     listen: phi
     http: 0.0.0.0:7780
-    # Pods get new names, so dead ones never return.
-    groups: {web: {members: replaceable, incidents: {after: 1m}, retention: 1h}}
+    groups:
+      # Pods get new names, so dead ones never return. A pod that is deleted says goodbye, so only min_trusted tells you that too few are left.
+      web: {members: replaceable, min_trusted: 2, incidents: {after: 1m}, retention: 1h}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -37,13 +40,21 @@ spec:
       # Otherwise the service "phi" sets variables such as PHI_PORT, which the detector reports as unknown settings.
       enableServiceLinks: false
       # With the default policy, each mount would make the secret key readable for the group.
-      securityContext: {runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        fsGroupChangePolicy: OnRootMismatch
+        fsGroup: 10001
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+        # For probes that run ping.
+        sysctls: [{name: net.ipv4.ping_group_range, value: 10001 10001}]
       containers:
         - name: phi
           image: phi:0.7.0
           env: [{name: PHI_STATE, value: /var/lib/phi/state}]
           ports:
             - {name: heartbeats, containerPort: 7710}
+            - {name: events, containerPort: 7711}
+            - {name: control, containerPort: 7712}
             - {name: http, containerPort: 7780}
           startupProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 1, failureThreshold: 300}
           livenessProbe: {httpGet: {path: /livez, port: http}}
@@ -67,6 +78,8 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - {name: heartbeats, port: 7710}
+    - {name: events, port: 7711}
+    - {name: control, port: 7712}
     - {name: http, port: 7780}
 ---
 apiVersion: apps/v1

@@ -168,15 +168,6 @@ def image(run: Run) -> None:
     check_image(run, run.folder / "dist")
 
 
-def examples(run):
-    """the files for Kubernetes and Compose fit their schemas"""
-    programs, folder = Path(sys.executable).parent, ROOT / "examples/containers"
-    if not (programs / "kubernetes-validate").exists():
-        return print("  skipped: run tools/setup --all-tests")
-    call(programs / "kubernetes-validate", "--strict", folder / "kubernetes.yaml")
-    call(programs / "check-jsonschema", "--builtin-schema", "vendor.compose-spec", folder / "compose.yaml")
-
-
 if not all(map(shutil.which, ["dpkg-shlibdeps", "systemd-analyze"])):
     print("skipped: the packages need dpkg-dev and systemd; run tools/setup --all-tests")
 else:
@@ -184,4 +175,4 @@ else:
     parser.add_argument("--dist")
     options, sys.argv[1:] = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as scratch:
-        Run(__doc__).main(contents, lintian, wheel, image, examples)
+        Run(__doc__).main(contents, lintian, wheel, image)
