@@ -47,6 +47,20 @@ import Testing
     }
 
     @Test(arguments: [
+        (Incident.Kind.domain, "db", "3 of 3 nodes of group db are down", "Outage of group db"),
+        (.domain, "rack=2", "3 of 3 nodes with rack=2 are down", "Outage of rack=2"),
+        (.blind, "access/expiring/db", "The key of group db expires: renew it", "The key of group db expires"),
+    ])
+    func `says in its subject what is wrong`(kind: Incident.Kind, subject: String, summary: String, expected: String) {
+        var incident = Incident.down("a")
+        incident.kind = kind
+        incident.subject = subject
+        incident.summary = summary
+        let delivery = Delivery(receiver: receiver(), origin: Bench.origin, messages: [Message(.opened, incident)])
+        #expect(header("Subject", of: delivery) == "[here] \(expected)")
+    }
+
+    @Test(arguments: [
         "a\r\nBcc: x@example.org", "\n.\n", "=?utf-8?B?eA==?=", "zürich\u{2028}", String(repeating: "x", count: 3000),
     ])
     func `has the same headers whatever a node says`(text: String) {

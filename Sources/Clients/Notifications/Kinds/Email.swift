@@ -205,10 +205,12 @@ private struct Mail {
         return switch incident.kind {
         case .node: "\(subject) is down"
         case .domain where subject == "all": "Many nodes are down"
+        case .domain where subject == incident.group: "Outage of group \(subject)"
         case .domain: "Outage of \(subject)"
         case .group: "\(subject) has too few nodes"
         case .unstable: "\(subject) is unstable"
-        case .blind: "Phi cannot judge: \(subject)"
+        // Its subject is a code, such as `access/expiring/db`.
+        case .blind: incident.gist
         }
     }
 
