@@ -239,7 +239,8 @@ struct WatchCommand: AsyncParsableCommand {
         }
         if !notify.receivers.isEmpty, command == nil, try filter != EventFilter() {
             Console.warn(
-                "the filters have no effect on the alerts of --notify: select nodes at the receiver in that file")
+                "the filters have no effect on the alerts of --notify: select nodes at the receiver, as in '{slack: URL, group: db}'"
+            )
         }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || !notify.receivers.isEmpty { Console.neverBlock() }
