@@ -37,7 +37,7 @@ struct OutageTable {
     var markup: Markup {
         guard !outages.isEmpty else { return "" }
         let rows = outages.map { outage -> Markup in
-            let length = outage.end?.subtractingSaturated(outage.lastHeard).seconds.spokenDuration
+            let length = outage.end?.subtractingSaturated(outage.lastHeard).seconds.formattedDuration
             return """
                 <tr><th scope="row">\(outage.node.escapingControls)</th><td>\(clock.text(outage.lastHeard))</td>\
                 <td>\(outage.end.map(clock.text) ?? "not heard again")</td><td>\(length ?? "-")</td></tr>

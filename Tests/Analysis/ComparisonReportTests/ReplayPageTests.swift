@@ -65,4 +65,11 @@ import Testing
         let unfolded = page.html.split(separator: "<details>")[0]
         #expect(unfolded.contains("rows &lt;dropped&gt;") && unfolded.contains("<td>\(lastHeard)</td>"))
     }
+
+    @Test func `does not round an outage to whole minutes`() {
+        let page = ReplayPage(
+            outages: [.init(node: "vpn", lastHeard: .seconds(60), end: .seconds(210))],
+            clock: ReplayClock(start: .seconds(0)), facts: [], QualityRecorder().report(), ReplayDigest())
+        #expect(page.html.contains("<td>150 s</td>"))
+    }
 }
