@@ -23,7 +23,7 @@ struct ReadingPlan {
             throw refusal("\(description.title) has no columns to choose: leave out \(option)")
         }
         // With these options, the user says which lines are heartbeats.
-        if description.mayHaveKinds, selection == nil, options.statusColumn == nil, options.successValues.isEmpty {
+        if description.mayHaveKinds, selection == nil, options.successValues.isEmpty {
             try chooseLines(of: bytes, options)
         }
         try bytes.rewind()

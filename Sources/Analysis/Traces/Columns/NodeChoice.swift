@@ -22,8 +22,8 @@ struct NodeChoice {
     init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
         if options.nodeColumn == "headers", sample.index(named: "headers") == nil {
             useHeaders(sample, time)
-        } else if let (cells, position) = options.nodeColumn.flatMap({ Self.word(named: $0, sample) }) {
-            use([sample.word(position, of: cells.index)])
+        } else if let cells = options.nodeColumn.flatMap(sample.word(named:)) {
+            use([cells])
         } else if let text = options.nodeColumn {
             use(try sample.columns(text, of: "--node-column", atMost: 8))
         } else if let index = sample.fields.statedNodes {
@@ -55,7 +55,12 @@ struct NodeChoice {
         }
         guard found.cadence.isRegular else { return false }
         let names = sample.guessable.filter { $0.values.count == 1 && $0.filled == sample.count && $0.nodeHint > .none }
-        if let name = names.max(by: { $0.nodeHint < $1.nodeHint }) { use([name]) } else { warnOfNames(sample, time) }
+        if let name = names.max(by: { $0.nodeHint < $1.nodeHint }) {
+            use([name])
+            warnOfNames(among: sample.wordsOfMessages)
+        } else {
+            warnOfNames(sample, time)
+        }
         return true
     }
 
@@ -67,15 +72,6 @@ struct NodeChoice {
         warnings.append(
             "the nodes were read from the column \(quoted(sample.title(of: column))), but all rows together are far more regular: "
                 + "if they come from one sender whose name or address changes, use --node-column none")
-    }
-
-    /// `message:3` is the third word of the column `message`.
-    private static func word(named text: String, _ sample: TableSample) -> (TableSample.Column, Int)? {
-        guard !sample.fields.names.contains(text), let colon = text.lastIndex(of: ":"),
-            let position = Int(text[colon...].dropFirst()), position > 0,
-            let index = sample.index(named: String(text[..<colon]))
-        else { return nil }
-        return (sample.column(index), position)
     }
 
     /// The messages of one program may be about several nodes.
@@ -102,9 +98,11 @@ struct NodeChoice {
 
     /// A short file, or one whose nodes follow each other, has no rhythm that would show its nodes. Their names still do.
     private mutating func warnOfNames(_ sample: TableSample, _ time: TimeChoice) {
-        guard let cells = sample.guessable.first(where: { !time.taken.contains($0.index) && $0.hasNamesOfNodes }) else {
-            return
-        }
+        warnOfNames(among: sample.guessable.filter { !time.taken.contains($0.index) } + sample.wordsOfMessages)
+    }
+
+    private mutating func warnOfNames(among columns: [TableSample.Column]) {
+        guard let cells = columns.first(where: \.hasNamesOfNodes) else { return }
         warnings.append(Self.doubt(aboutOneNode: cells))
     }
 

@@ -47,7 +47,7 @@ struct TableColumns {
         var found = RecordedArrival(node: .empty, sequence: nil, sent: nil, arrival: 0)
         do throws(TimeColumn.Failure) {
             found.arrival = try time.nanoseconds(in: fields)
-            if let column = status?.column, status?.isFailure(fields[column]) == true {
+            if status?.isFailure(in: fields) == true {
                 intake.odd.noteReadable()
                 return intake.dropFailedCheck(at: found.arrival)
             }

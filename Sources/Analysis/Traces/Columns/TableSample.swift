@@ -125,11 +125,26 @@ final class TableSample {
         cells(CellPart(column: index, word: position), named: "", title: "\(title(of: index)):\(position)")
     }
 
+    /// The word that the value of an option names: `message:3` is the third word of the column `message`.
+    func word(named text: String) -> Column? {
+        guard !fields.names.contains(text), let colon = text.lastIndex(of: ":"),
+            let position = Int(text[colon...].dropFirst()), position > 0,
+            let index = index(named: String(text[..<colon]))
+        else { return nil }
+        return word(position, of: index)
+    }
+
     /// A column for each word if the cells are whole messages, and otherwise the column itself.
     func words(in cells: Column) -> [Column] {
         guard fields.sentences.contains(cells.index), cells.values.count > 1 else { return [cells] }
         let longest = cells.values.map { $0.withUnsafeBytes { $0.wordCount } }.max() ?? 0
         return (0..<min(longest, LogMessage.maxWords)).map { word($0 + 1, of: cells.index) }
+    }
+
+    /// The words of a log whose messages are values, as in `msg="…"`. Those of a line of text are columns already.
+    var wordsOfMessages: [Column] {
+        guard fields.result != nil else { return [] }
+        return fields.sentences.map(column).flatMap(words(in:)).filter { $0.part.word != nil }
     }
 
     private func cells(_ part: CellPart, named name: String, title: String) -> Column {

@@ -41,6 +41,7 @@ struct JSONDocument: BinaryFormat {
             fields.line = fields.copy(object)
             guard JSONObject.read(fields.line, into: fields) else { return .dropped(.unreadable) }
             journal?.finish(fields)
+            LogMessage.judge(object: fields)
             return .fields
         }
         guard count != 1 else { throw MalformedLine("the file has only one JSON object: \(advice)") }

@@ -70,6 +70,7 @@ struct JSONLines: LineFormat {
         if fields.sentences.isEmpty, let column = messageKey?.withUnsafeBytes({ fields.column(named: $0) }) {
             fields.sentences = [column]
         }
+        LogMessage.judge(object: fields)
         return .fields
     }
 }

@@ -14,7 +14,7 @@ struct HeartbeatChoice {
     /// The wordings that report no failure.
     private let ordinary: [Int]
 
-    /// A regular kind wins over the others if it has so many times their lines.
+    /// A regular kind wins over the others if it has so many times their lines, and hides no outage of theirs.
     private static let lead = 4
     /// A flood of lines looks regular, because times have only so many digits.
     private static let minInterval = 0.005  // s
@@ -36,9 +36,9 @@ struct HeartbeatChoice {
             selection = .received
             report = .init(heartbeat: "received * from *")
         } else if let whole = wholeLog(ratherThan: clear, areNodesNamed: options.nodeColumn != nil) {
-            choose(whole)
+            choose(whole, options: options)
         } else if let clear {
-            choose(clear)
+            choose(clear, options: options)
         } else if largest.count < 3 || options.namedColumn != nil {
             doubts.append(
                 "the log has several kinds of message, and all were read as heartbeats: select one kind with --pattern")
@@ -57,6 +57,7 @@ struct HeartbeatChoice {
         let others = rivals.filter { !largest.accompanies($0) }
         let leads = others.allSatisfy {
             $0.count * Self.lead <= largest.count && $0.cadence.nodes.count <= largest.cadence.nodes.count
+                && !$0.pauses(during: largest)
         }
         guard leads, !regular.contains(where: { contradicts($0, largest) }) else { return nil }
         let isOutdone = kinds.contains {
@@ -107,10 +108,14 @@ struct HeartbeatChoice {
         return Set(log.rows(of: kinds[0].wordings).map { log.table.text(of: part, in: $0) }).count == 1
     }
 
-    private mutating func choose(_ kind: MessageKind) {
-        if kind.wordings.count < log.entries.count {
-            selection = .wordings(Set(kind.wordings.map { log.entries[$0].key }))
+    private mutating func choose(_ kind: MessageKind, options: TraceOptions) {
+        // If the user chooses the column of statuses, words of failure drop no line.
+        let kept = log.entries.indices.filter { options.statusColumn != nil && log.entries[$0].reportsFailure }
+        let selected = kind.wordings + kept
+        if selected.count < log.entries.count {
+            selection = .wordings(Set(selected.map { log.entries[$0].key }))
         }
+        if options.statusColumn == nil { warnOfCounters(in: kind) }
         doubtIrregular(kind)
         guard kind.wordings.count < ordinary.count else { return }
         let others = kinds.filter { $0.wordings != kind.wordings }
@@ -124,6 +129,16 @@ struct HeartbeatChoice {
         warnings.append(
             "\(substitute.count) lines like \(quoted(substitute.template.text)) come in place of heartbeats, and were left out: "
                 + "if they show that the node is alive, select the lines with --pattern, or all lines with --pattern .")
+    }
+
+    /// `2 failed` is the result of a check, or a counter in a heartbeat that began as `0 failed`.
+    private mutating func warnOfCounters(in kind: MessageKind) {
+        let entries = kind.wordings.map { log.entries[$0] }.filter { $0.failures > 0 && $0.wording.reportsFailure }
+        guard let first = entries.first else { return }
+        let lines = counted(entries.map(\.failures).reduce(0, +), "line")
+        warnings.append(
+            "Phi took \(lines) like \(quoted(first.wording.text)) for failed checks: if the numbers count other failures, "
+                + "--status-column none keeps these lines")
     }
 
     private mutating func doubtIrregular(_ kind: MessageKind) {

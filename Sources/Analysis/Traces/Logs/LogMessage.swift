@@ -29,13 +29,13 @@ struct LogMessage {
             fields.begin(with: columns)
             fields.words = 1..<columns.count
         }
-        fields.addColumn("result")
+        fields.state(isFailure: false)
     }
 
     func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
         var (text, position, isFailure) = (LineScanner(message), 0, isFailure)
         var before = UnsafeRawBufferPointer.empty
-        defer { fields[columns.count] = (isFailure ? "failed" : "ok" as StaticString).bytes }
+        defer { fields.state(isFailure: isFailure) }
         while true {
             text.skip(anyOf: " \t;")
             if text.rest.isEmpty { return }
@@ -53,7 +53,9 @@ struct LogMessage {
                 if isLevel ? LogLevel(value, ignoringCase: true) == .error : StatusWords.reportsFailure(value) {
                     isFailure = true
                 }
-                if !isLevel, let column = fields.column(named: key) { fields[column] = value }
+                guard !isLevel, let column = fields.column(named: key) else { continue }
+                fields[column] = value
+                if fields.sentences.contains(column), Self.reportsFailure(value) { isFailure = true }
                 continue
             }
             let written = text.parse(upTo: " \t;")
@@ -71,6 +73,24 @@ struct LogMessage {
                 fields[column] = word
             }
         }
+    }
+
+    /// Adds the column `result` to a JSON object that has a message, so that it is judged as a line of text is.
+    static func judge(object fields: RecordFields) {
+        guard !fields.sentences.isEmpty else { return }
+        let isError = fields.levels.contains { LogLevel(fields[$0], ignoringCase: true) == .error }
+        fields.state(isFailure: isError || fields.sentences.contains { reportsFailure(fields[$0]) })
+    }
+
+    /// For a message that is a value, as in `msg="…"`. Its pairs have no columns, so they are judged here.
+    private static func reportsFailure(_ sentence: UnsafeRawBufferPointer) -> Bool {
+        if StatusWords.outcome(ofSentence: sentence) == .failure { return true }
+        var text = LineScanner(sentence)
+        while let word = text.parseWord() {
+            var pair = LineScanner(word)
+            if let (key, value) = pair.parsePair(), StatusWords.reportsFailure(value, after: key) { return true }
+        }
+        return false
     }
 
     /// - Parameter position: From 1.

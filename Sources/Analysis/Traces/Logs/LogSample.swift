@@ -8,9 +8,12 @@ struct LogSample {
         /// The positions of the first and the last line among all lines with a time.
         var extent: ClosedRange<Int>
         var count = 0
-        var reportsFailure: Bool
+        /// The lines that report a failure.
+        var failures = 0
         /// Indices into `table`.
         var rows: [Int] = []
+
+        var reportsFailure: Bool { failures == count }
     }
 
     /// In the order of their first lines.
@@ -125,15 +128,13 @@ struct LogSample {
 
 extension LogSample.Entry {
     fileprivate init(_ key: [UInt8], _ fields: RecordFields, at position: Int) {
-        let wording = Wording(key)
         self.init(
-            key: key, wording: wording, example: Array(fields.line.prefix(2048)), extent: position...position,
-            reportsFailure: fields.words.isEmpty ? wording.reportsFailure : true)
+            key: key, wording: Wording(key), example: Array(fields.line.prefix(2048)), extent: position...position)
     }
 
     fileprivate mutating func add(_ fields: RecordFields, at position: Int) {
         count += 1
         extent = extent.lowerBound...position
-        if !fields.words.isEmpty, !fields.reportsFailure { reportsFailure = false }
+        if fields.reportsFailure { failures += 1 }
     }
 }

@@ -35,10 +35,25 @@ struct MessageKind {
             + (cadence.isRegular ? ", every \(interval)" : ", with a median gap of \(interval) and no clear pace")
     }
 
+    /// Whether this kind is the slower one, and misses some lines while the other goes on.
+    func pauses(during other: MessageKind) -> Bool {
+        let interval = cadence.interval
+        guard interval > other.cadence.interval else { return false }
+        let theirs = other.timesOfAllNodes
+        return cadence.nodes.values.contains { node in
+            zip(node.times, node.times.dropFirst() + [.infinity]).contains { last, next in
+                let overdue = last + 3 * interval
+                return overdue + theirs.distances(from: overdue).after < next - interval
+            }
+        }
+    }
+
+    private var timesOfAllNodes: Cadence.Node { Cadence.Node(cadence.nodes.values.flatMap(\.times).sorted()) }
+
     /// Whether the program writes both kinds for each heartbeat, so that either gives the same result.
     func accompanies(_ other: MessageKind) -> Bool {
         guard abs(count - other.count) <= cadence.nodes.count else { return false }
-        let theirs = Cadence.Node(other.cadence.nodes.values.flatMap(\.times).sorted())
+        let theirs = other.timesOfAllNodes
         let distances = cadence.nodes.values.flatMap(\.times).map(theirs.distances).map { min($0.before, $0.after) }
         return distances.middleValue.map { $0 <= cadence.interval / 10 } ?? false
     }

@@ -21,7 +21,7 @@ struct SuggestedPattern {
         let members = Set(kind.wordings)
         let own = kind.wordings.prefix(Self.maxExamples).map { log.entries[$0].example }
         let others = log.entries.indices.filter { !members.contains($0) }.map { log.entries[$0] }
-            .filter { !$0.reportsFailure || log.table.fields.words.isEmpty }
+            .filter { !$0.reportsFailure }
             .sorted { $0.count > $1.count }.prefix(Self.maxExamples)
         findAnchors(Self.words(in: kind.template), in: own)
         func strangers(_ anchors: [Anchor]) -> [LogSample.Entry] { others.filter { Self.matches(anchors, $0.example) } }

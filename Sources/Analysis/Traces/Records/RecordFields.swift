@@ -10,16 +10,21 @@ final class RecordFields {
     private(set) var roles: [ColumnRole: Int] = [:]
     /// The units of numeric times that the format knows, by column.
     private(set) var units: [Int: TimeUnit] = [:]
-    /// The columns that have the words of a message in a log. The column after them says whether it reports a failure.
+    /// The columns that have the words of a message in a log.
     var words = 0..<0
     /// The columns in which each cell is a whole message.
     var sentences: [Int] = []
+    /// The columns that have the level of a message, such as `INFO`.
+    private(set) var levels: [Int] = []
+    /// The column that says whether a message reports a failure; nil if the file has no messages.
+    private(set) var result: Int?
     /// The column in which a `LineSelection` names the nodes.
     private(set) var statedNodes: Int?
     /// The text of the present record; empty if the file is no text.
     var line = UnsafeRawBufferPointer.empty
 
     private static let namesOfSentences: Set<Substring> = ["msg", "message", "event", "log", "prefix"]
+    private static let namesOfLevels: Set<Substring> = ["level", "lvl", "levelname", "loglevel", "severity"]
 
     private let cells = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: maxColumns)
     private let copies = UnsafeMutableRawBufferPointer.allocate(byteCount: maxCopiedBytes, alignment: 1)
@@ -50,6 +55,7 @@ final class RecordFields {
         guard names.count < Self.maxColumns else { return nil }
         let lastWord = name.lowercased().split { $0 == "." || $0 == "@" }.last ?? ""
         if Self.namesOfSentences.contains(lastWord) { sentences.append(names.count) }
+        if Self.namesOfLevels.contains(lastWord) { levels.append(names.count) }
         names.append(name)
         return names.count - 1
     }
@@ -65,7 +71,12 @@ final class RecordFields {
         if let statedNodes { self[statedNodes] = node }
     }
 
-    var reportsFailure: Bool { !words.isEmpty && self[words.upperBound].spells("failed") }
+    func state(isFailure: Bool) {
+        if result == nil { result = addColumn("result") }
+        if let result { self[result] = (isFailure ? "failed" : "ok" as StaticString).bytes }
+    }
+
+    var reportsFailure: Bool { result.map { self[$0].spells("failed") } ?? false }
     /// All other cells of the present record are empty.
     var filledColumns: Range<Int> { 0..<filled }
 

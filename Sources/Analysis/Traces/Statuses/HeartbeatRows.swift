@@ -22,7 +22,7 @@ struct HeartbeatRows {
 
     private func reportsFailure(_ cells: TableSample.Column) -> Bool {
         // The reader of logs has already judged each word in its sentence.
-        guard !wordColumns.contains(cells.index) else { return false }
+        guard !wordColumns.contains(cells.index), cells.part.word == nil else { return false }
         let failures =
             cells.name.isStatus
             ? StatusColumn(cells, isStated: false).failures(in: cells)

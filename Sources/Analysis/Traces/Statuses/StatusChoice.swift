@@ -10,7 +10,8 @@ struct StatusChoice {
         let successValues = SuccessValues(options.successValues)
         let free = sample.guessable.filter { !taken.contains($0.index) }
         if let text = options.statusColumn {
-            let cells = try sample.columns(text, of: "--status-column").first
+            var cells = sample.word(named: text)
+            if cells == nil { cells = try sample.columns(text, of: "--status-column").first }
             guard cells != nil || successValues == nil else {
                 throw MalformedLine("--success-values needs a column of statuses: leave out --status-column none")
             }
@@ -19,21 +20,24 @@ struct StatusChoice {
             // Where each column is a node, the values apply to all of these columns.
             if case .headers = node.nodes { return }
             status = StatusColumn(
-                try Self.column(with: successValues, among: free), isStated: true, successValues: successValues)
+                try Self.column(with: successValues, among: free, sample), isStated: true, successValues: successValues)
         } else if let index = sample.fields.roles[.status] {
             status = StatusColumn(sample.column(index), isStated: false)
         } else {
             let columns = free.filter { !$0.isSetting }
             guess(among: columns, sample)
-            warnOfFailures(in: columns, sample, apartFrom: taken, node: node)
+            warnOfFailures(in: columns + sample.wordsOfMessages, sample, apartFrom: taken, node: node)
         }
     }
 
     /// The column that has one of the values. Among several, one that also has other values wins, and then one with a fitting name.
-    private static func column(with values: SuccessValues, among columns: [TableSample.Column]) throws(MalformedLine)
+    private static func column(with values: SuccessValues, among columns: [TableSample.Column], _ sample: TableSample)
+        throws(MalformedLine)
         -> TableSample.Column
     {
         var found = columns.filter { $0.map(values.contains).contains(true) }
+        // The file's own `ok` is meant, and not the one that Phi adds.
+        if found.count > 1 { found.removeAll { $0.index == sample.fields.result } }
         let mixed = found.filter { $0.map(values.contains).contains { $0 != true } }
         if !mixed.isEmpty { found = mixed }
         if found.contains(where: \.name.isStatus) { found = found.filter(\.name.isStatus) }

@@ -13,7 +13,8 @@ struct StatusColumn {
         case roundTrips
     }
 
-    private(set) var column = 0
+    private var part = CellPart(column: 0)
+    var column: Int { part.column }
     private(set) var numbers = Numbers.nothing
     /// If the user named the statuses that mean success, no other rule applies.
     private let successValues: SuccessValues?
@@ -41,7 +42,7 @@ struct StatusColumn {
     /// - Parameter isStated: Whether the user named the column.
     init(_ cells: TableSample.Column, isStated: Bool, successValues: SuccessValues? = nil) {
         self.successValues = successValues
-        column = cells.index
+        part = cells.part
         place = "the column \(quoted(cells.title))"
         isState = cells.name.isState
         isDoubtful = !isStated && cells.name.hasOtherSubject && !cells.hasRoundTrips
@@ -77,6 +78,9 @@ struct StatusColumn {
     func failures(in cells: TableSample.Column) -> [Bool] {
         cells.map { judge($0) == .failure }.map { $0 ?? (missing == .failure) }
     }
+
+    /// Judges the next row.
+    mutating func isFailure(in fields: RecordFields) -> Bool { isFailure(part.of(fields[column])) }
 
     /// Judges the cell of the next row.
     mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {

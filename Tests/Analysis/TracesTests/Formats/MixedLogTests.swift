@@ -239,6 +239,19 @@ extension Reading {
                 == true)
     }
 
+    @Test func `takes no frequent chore for the heartbeat if that hides an outage`() {
+        let beats = (0..<300).map { Beat(node: 0, number: $0, row: $0, milliseconds: $0 * 2000) }
+        func log(outage: Range<Int>) -> MadeTable {
+            MadeTable(nil, beats) {
+                let polls = $0.number % 5 == 0 && !outage.contains($0.number)
+                return "\($0.iso) Flushed rows" + (polls ? "\n\($0.iso) Polled the pump" : "")
+            }
+        }
+        let table = log(outage: 100..<150)
+        #expect(table.read().patterns.map { table.read(TraceOptions(pattern: $0)).counts } == [[300], [50]])
+        #expect(log(outage: 0..<0).read().counts == [300])
+    }
+
     @Test func `has the peers of a server that are too busy for a keep-alive`() {
         let table = MadeTable(nil) {
             "\($0.seconds): Received \($0.node == 0 ? "DATA from \($0.name) (7 bytes)" : "PING from \($0.name)")\n\($0.seconds): Sending ACK to \($0.name)"
