@@ -36,8 +36,8 @@ let base: [Target] = [
     .cLibrary("PhiCLinux"),
     .cLibrary("PhiCPrefetch"),
     .cLibrary("PhiCMath"),
-    .module(.base, "PhiBasics", settings: .computing),
-    .module(.base, "PhiBinaryCoding", ["PhiBasics"], settings: .computing),
+    .module(.base, "PhiBasics", settings: .detecting),
+    .module(.base, "PhiBinaryCoding", ["PhiBasics"], settings: .detecting),
     .module(.base, "PhiPlainText", settings: .computing),
     // What differs between operating systems.
     .module(.base, "PhiPlatform", ["PhiCLinux", "PhiPlainText"], folder: "Platform/System"),
@@ -59,7 +59,7 @@ let core: [Target] = [
     .module(
         .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiCPrefetch", "PhiJobs"],
         folder: "PhiAccrual",
-        settings: .computing),
+        settings: .detecting),
     .module(
         .core, "PhiHeartbeatProtocol",
         ["PhiAccrual", "PhiBasics", "PhiHeartbeatFormat", "PhiPlatform", "PhiPlatformFoundation"]),
@@ -502,11 +502,14 @@ extension [SwiftSetting] {
         Context.environment["PHI_WARNINGS_AS_ERRORS"] == nil ? [] : [.treatAllWarnings(as: .error)]
     }
 
-    /// Tests replay and simulate millions of heartbeats. `tools/test` sets PHI_OPTIMIZE_TESTS, and the modules that compute are then
-    /// optimised in debug builds, too. Without it there are no unsafe flags, which would keep other packages from using this one.
-    static var computing: Self {
+    /// For the modules through which tests send millions of heartbeats. The demo and the tests set PHI_OPTIMIZE_TESTS, and these modules are
+    /// then optimised in debug builds, too. Without it there are no unsafe flags, which would keep other packages from using this one.
+    static var detecting: Self {
         strict + (Context.environment["PHI_OPTIMIZE_TESTS"] == nil ? [] : [.unsafeFlags(["-O"])])
     }
+
+    /// For modules whose optimisation pays only in the long forms of tests. `tools/test --all` sets PHI_OPTIMIZE_TESTS to `all`.
+    static var computing: Self { Context.environment["PHI_OPTIMIZE_TESTS"] == "all" ? detecting : strict }
 
     /// For modules of the program that read options and files, and print results. Optimising them would add two minutes to the build.
     /// No library product may depend on such a module, because of the unsafe flag.

@@ -11,22 +11,23 @@ from pathlib import Path
 ROOT = Path(sys.argv.pop(1))
 SWIFT = r"""#!/bin/bash
 [[ $1 == build ]] || exit 0
-kind=optimised
 while (($#)); do
     case $1 in
         --scratch-path) folder=$2 ;;
         --product) product=$2 ;;
-        -Onone) kind=quick ;;
+        -c) configuration=$2 ;;
     esac
     shift
 done
+if [[ $configuration == release ]]; then kind=optimised; else kind=quick; fi
 echo "$kind" >>"$HOME/builds"
+echo "$PHI_OPTIMIZE_TESTS" >"$HOME/optimised"
 [[ ! -e $HOME/broken ]] || exit 1
 [[ ! -e $HOME/meanwhile ]] || . "$HOME/meanwhile"
-mkdir -p "$folder/triple/release"
-ln -sfn triple/release "$folder/release"
-printf '#!/bin/sh\necho %s "$@"\n' "$kind" >"$folder/release/$product"
-chmod +x "$folder/release/$product"
+mkdir -p "$folder/triple/$configuration"
+ln -sfn "triple/$configuration" "$folder/$configuration"
+printf '#!/bin/sh\necho %s "$@"\n' "$kind" >"$folder/$configuration/$product"
+chmod +x "$folder/$configuration/$product"
 """
 
 
@@ -45,6 +46,8 @@ class Clone(unittest.TestCase):
         write_program(self.clone / "tools/setup", "#!/bin/sh\n")
         for tool in ("phi", "build"):
             shutil.copy(ROOT / "tools" / tool, self.clone / "tools")
+        (self.clone / "tools/lib").mkdir()
+        shutil.copy(ROOT / "tools/lib/debug-flags.txt", self.clone / "tools/lib")
         for name in ("Sources/A/a.swift", "Sources/A/b.swift", "Models/any.json", "Package.swift", "README.md", "../builds"):
             (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
             (self.clone / name).touch()
@@ -64,7 +67,8 @@ class Clone(unittest.TestCase):
         self.assertEqual((self.home / "builds").read_text().split(), builds)
 
     def build_tests(self):
-        write_program(self.clone / ".build/debug/phi", '#!/bin/sh\necho tested "$@"\n')
+        write_program(self.clone / ".build/triple/debug/phi", '#!/bin/sh\necho tested "$@"\n')
+        (self.clone / ".build/debug").symlink_to("triple/debug")
 
     def test_commands_after_the_demo_use_its_build(self):
         self.expect("tools/phi demo", "quick demo", ["quick"])
@@ -107,8 +111,10 @@ class Clone(unittest.TestCase):
         self.build_tests()
         self.expect("tools/phi demo", "tested demo", [])
         self.expect("touch Sources/A/a.swift; tools/phi demo", "quick demo", ["quick"])
-        self.build_tests()
-        self.expect("tools/phi a", "quick a", ["quick"])
+
+    def test_the_demo_keeps_the_modules_optimised_that_the_tests_have_needed(self):
+        self.expect("tools/phi a; cat ~/optimised", "quick a\ndetector", ["quick"])
+        self.expect("touch .build/all-optimised Package.swift; tools/phi a; cat ~/optimised", "quick a\nall", ["quick"] * 2)
 
     def test_only_slow_commands_of_an_unoptimised_build_name_the_optimised_one(self):
         self.shell("tools/phi demo")
