@@ -19,7 +19,7 @@ package struct ProbeRule: Hashable, Sendable {
         case heartbeat
         case failure
         /// It counts as a failure only for a detector that lacks the target's last heartbeat, and so has no silence to judge.
-        /// Other detectors conclude that the silence for which they suspect the target is an outage, and do not learn it.
+        /// Other detectors conclude that the present silence is an outage, and do not learn it.
         case failureIfUnheard
     }
     private enum State: Hashable { case unknown, working, failed }

@@ -98,6 +98,24 @@ struct `A prober with its detector` {
         }
     }
 
+    /// Such a hang is shorter than the detector's timeout. The kubelet would act on it, so it is an outage and no lateness.
+    @Test(arguments: [1, 2]) func `learns no short hang that reaches the threshold`(threshold: Int) throws {
+        var world = try world(["http://10.0.0.1"])
+        let period = Int64.seconds(10)
+        world.plan.targets[0].probe.failureThreshold = threshold
+        try world.startProber()
+        world.run(for: 50 * period)
+        for _ in 0..<20 {
+            world.servers["10.0.0.1"]?.health = .silent
+            world.run(for: 2 * period)
+            world.servers["10.0.0.1"]?.health = .up
+            world.run(for: 5 * period)
+        }
+        world.servers["10.0.0.1"]?.health = .silent
+        world.run(for: 4 * period)
+        #expect(world.verdict(try node("10.0.0.1:80")) == .suspected)
+    }
+
     @Test func `hears a target at once, and not after a period`() throws {
         var world = try world(["http://10.0.0.1"])
         world.plan.targets[0].probe.period = .seconds(3600)

@@ -23,8 +23,7 @@ extension Detector {
         let order = nodes.order(of: heartbeat, slot)
         if heartbeat.report == .failed {
             guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else {
-                // A prober says in this way that the present silence is an outage.
-                if order == .duplicate { nodes[verdictsOf: slot].noteKnownCause() }
+                if order == .duplicate { nodes[verdictsOf: slot].noteOutage() }
                 return order
             }
             applyFailure(slot, at: now, into: &events)

@@ -69,7 +69,10 @@ struct Learner: Sendable {
         if ShortFloat(arrival.announcedInterval) != node.announcedInterval { arrival.announcedInterval = 0 }
 
         var isShared = isHeld
-        if node.state.isSuspectedAnywhere, nodes.coldStates[slot].suspicions.hasKnownCause { isShared = true }
+        if nodes.coldStates[slot].suspicions.hasKnownCause {
+            isShared = true
+            nodes[verdictsOf: slot].forgetKnownCause()
+        }
         var learned: Arrival?
         if node.mayFollowRepetition(heartbeat, silence: silence) {
             nodes.models[slot].begin(announcedInterval: heartbeat.announcedInterval)

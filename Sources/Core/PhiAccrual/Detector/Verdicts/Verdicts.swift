@@ -70,6 +70,12 @@ struct Verdicts {
         if state.isSuspectedAnywhere { suspicions.hasKnownCause = true }
     }
 
+    /// A prober says that the present silence is an outage. It must not be learned, even if it ends before the timeout.
+    mutating func noteOutage() { suspicions.hasKnownCause = true }
+
+    /// A heartbeat has ended the silence.
+    mutating func forgetKnownCause() { suspicions.hasKnownCause = false }
+
     /// A heartbeat has arrived that is too old to be a sign of life.
     mutating func heardOld(_ delayed: DelayedHeartbeats) {
         suspicions.delayed = delayed
