@@ -110,7 +110,7 @@ struct BlindSpots: Sendable {
         case (.hold, HoldChange.Phase.begins.rawValue): beginHold(of: notice.group, at: now)
         case (.hold, HoldChange.Phase.expired.rawValue):
             // It ends when the incident of its nodes is open.
-            let summary = "The hold expired, and the nodes that are still silent are suspected"
+            let summary = "The nodes that are still silent now count as down"
             let subject = Blindness.hold(group: notice.group).subject
             end(subject, Finding.End(reason: .merged, summary: summary), at: now, delay: after + IncidentTiming.grace)
         case (.hold, _): set(.hold(group: notice.group), nil, at: now)
@@ -155,7 +155,7 @@ struct BlindSpots: Sendable {
     private mutating func beginHold(of group: String?, at now: Instant) {
         if let holdsOfCluster, !holdsOfCluster.contains(where: { $0 == nil || group == nil || $0 == group }) { return }
         let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"
-        set(.hold(group: group), "\(nodes) fell silent at once, and their suspicions are held", at: now)
+        set(.hold(group: group), "\(nodes) fell silent at once: they are down, or cut off from the detector", at: now)
     }
 
     /// - Parameter groups: The holds that last; nil stands for all groups.

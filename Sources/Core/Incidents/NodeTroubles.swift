@@ -290,6 +290,8 @@ struct NodeTroubles: Sendable {
         guard node.verdict != .left, node.cause != .notBack, !node.isPaused else { return }
         // A suspicion has been counted already.
         if node.isHeard {
+            // This restart has reported no cause, and that of an earlier one would mislead.
+            fleet.change(slot, at: now) { $0.failure = nil }
             fleet.flapping[slot, default: Flapping(at: now)].fail(
                 at: now, isReplaceable: settings.isReplaceable(identity))
             fleet.flapping[slot]?.recover(at: now)

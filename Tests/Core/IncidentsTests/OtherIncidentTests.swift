@@ -58,6 +58,13 @@ import Testing
             ])
     }
 
+    @Test mutating func `does not name the cause of an earlier failure`() {
+        watch.set(["web/web-5"], .suspected, at: 0, cause: "failure-reported") { $0.failure = "exit status 9" }
+        watch.set(["web/web-5"], .trusted, at: 1)
+        for time in stride(from: 400.0, to: 430, by: 1.5) { watch.notice("restarted", about: "web/web-5", at: time) }
+        #expect(watch.lines.first?.hasSuffix("web/web-5 restarted 11 times in 15 s") == true, "\(watch.lines)")
+    }
+
     @Test mutating func `is not one that restarts now and then`() {
         for time in stride(from: 0.0, to: 3600, by: 310) { watch.notice("restarted", about: "web/web-5", at: time) }
         #expect(watch.messages.isEmpty)
