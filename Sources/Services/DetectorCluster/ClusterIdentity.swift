@@ -13,8 +13,10 @@ struct ClusterIdentity: Sendable {
     private(set) var id: String?
     /// The id of the cluster from which the detector has a backup. It founds a cluster under this id, but joins any.
     var formerID: String?
+    private var random: SplitMix64
 
-    init(cluster: String, id: String?, levels: [String], replicas: Int?, presence: String?) {
+    init(cluster: String, id: String?, levels: [String], replicas: Int?, presence: String?, seed: UInt64) {
+        random = SplitMix64(seed: seed)
         (self.cluster, self.id) = (cluster, id)
         acceptsAnyReplicas = replicas == nil
         // With two, one detector could block a true verdict.
@@ -23,11 +25,11 @@ struct ClusterIdentity: Sendable {
     }
 
     /// For a cluster that does not exist, or no longer.
-    func newDefinition(at time: Timestamp) -> ClusterDefinition {
+    mutating func newDefinition(at time: Timestamp) -> ClusterDefinition {
         var definition = settings
-        definition.id = id ?? formerID ?? String(UInt64.random(in: 1 << 60 ... .max), radix: 16)
+        definition.id = id ?? formerID ?? String(UInt64.random(in: 1 << 60 ... .max, using: &random), radix: 16)
         definition.epoch = UInt64(clamping: time.unixNanoseconds / 1_000_000)
-        definition.presenceLease = .random(in: 1..<1 << 53)
+        definition.presenceLease = .random(in: 1..<1 << 53, using: &random)
         return definition
     }
 

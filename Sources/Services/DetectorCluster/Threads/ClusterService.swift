@@ -26,7 +26,7 @@ package final class ClusterService: Service {
         let files = ClusterFiles(in: configuration.state, logger: logger)
         var identity = ClusterIdentity(
             cluster: link.status.name, id: own.id ?? files.stored.id, levels: levels, replicas: own.replicas,
-            presence: own.presenceLevel(among: levels))
+            presence: own.presenceLevel(among: levels), seed: .random(in: .min ... .max))
         identity.formerID = files.stored.alerts?.id
         let mailboxes = try EtcdRun.Mailboxes(orders: Mailbox(), news: Mailbox())
         let run = EtcdRun(

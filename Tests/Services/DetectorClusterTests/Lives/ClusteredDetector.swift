@@ -94,7 +94,8 @@ final class ClusteredDetector {
             seed: server.random.next(),
             machineOffset: configuration.wallOffset, at: server.now)
         let identity = ClusterIdentity(
-            cluster: "c", id: "id", levels: levels.map(\.name), replicas: replicas, presence: "suspect")
+            cluster: "c", id: "id", levels: levels.map(\.name), replicas: replicas, presence: "suspect",
+            seed: UInt64(truncatingIfNeeded: server.now.nanoseconds))
         session = ClusterSession(name: name, identity, etcd: etcd)
         run.fleet.sharing = FleetSharing { [snapshot] in snapshot.fleet.withLock { $0 } }
         step([
