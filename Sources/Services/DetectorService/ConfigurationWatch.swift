@@ -2,7 +2,6 @@ import Logging
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
 import PhiPlatform
 import Synchronization
 
@@ -14,7 +13,7 @@ final class ConfigurationWatch: Sendable {
         var loaded: LoadedFile?
         /// What the system said of the file when its contents were last compared.
         var comparedStatus: FileStatus?
-        var problem: Problem?
+        var warning: String?
     }
     private let state: Mutex<State>
     private let logger: Logger
@@ -32,7 +31,8 @@ final class ConfigurationWatch: Sendable {
         }
     }
 
-    var problem: Problem? { state.withLock { $0.problem } }
+    /// It is no problem, because each edit would then change the exit status of `phi status`, and fire alert rules.
+    var warning: String? { state.withLock { $0.warning } }
 
     func noteReload(of loaded: LoadedFile?) { state.withLock { $0 = State(loaded: loaded) } }
 
@@ -44,13 +44,13 @@ final class ConfigurationWatch: Sendable {
         let text =
             "the configuration file \(loaded.path.escapingControls) has changed, and is not loaded yet: "
             + "reload the detector (SIGHUP), or restart it"
-        let problem = loaded.hasChanged() ? Problem(.reload, text) : nil
+        let warning = loaded.hasChanged() ? text : nil
         let isNew = state.withLock { state in
             // A reload has happened meanwhile.
             guard state.loaded == loaded else { return false }
             state.comparedStatus = status
-            let previous = exchange(&state.problem, with: problem)
-            return previous == nil && problem != nil
+            let previous = exchange(&state.warning, with: warning)
+            return previous == nil && warning != nil
         }
         if isNew { logger.info("\(text)") }
     }

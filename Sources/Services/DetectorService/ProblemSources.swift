@@ -21,12 +21,6 @@ struct ProblemSources: Sendable {
         facts.receivers = incidents.notifier.receivers
         facts.incidents = incidents.report.worst.worst
         facts.others = links.access.presentProblems
-        // A reload that was rejected, or applied in part, has said already that the file is not in effect.
-        if let changedFile = links.configurationWatch.problem,
-            !facts.others.contains(where: { $0.kind == changedFile.kind })
-        {
-            facts.others.append(changedFile)
-        }
         facts.others += turn.sharedNames.names(at: now).map {
             Problem(
                 .sharedName,

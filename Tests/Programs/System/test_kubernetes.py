@@ -10,8 +10,10 @@ yaml = pytest.importorskip("yaml", reason="needs PyYAML: run tools/setup --all-t
 OBJECTS = {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all((CONTAINERS / "kubernetes.yaml").read_text())}
 
 
-def problems(detector):
-    return [problem["text"] for problem in json.loads(detector.phi("status", "--json"))["service"]["problems"] if problem["kind"] == "reload"]
+def remarks(detector):
+    """The problems with reloads, or else the advice."""
+    service = json.loads(detector.phi("status", "--json"))["service"]
+    return [problem["text"] for problem in service["problems"] if problem["kind"] == "reload"] or service.get("advice", [])
 
 
 def test_the_service_has_each_port_that_the_image_exposes():
@@ -33,7 +35,7 @@ def test_stopping_all_nodes_opens_an_incident_in_both_examples(run):
         detector.program.line(f"{group} has 0 nodes up")
 
 
-def test_a_changed_configuration_is_a_problem_until_it_is_loaded_or_changed_back(run):
+def test_a_changed_configuration_is_named_until_it_is_loaded_or_changed_back(run):
     def update(name, text):
         """As the kubelet does: it writes a new directory, and replaces a link to it."""
         (run.folder / name).mkdir()
@@ -42,14 +44,14 @@ def test_a_changed_configuration_is_a_problem_until_it_is_loaded_or_changed_back
         (run.folder / "..new").rename(run.folder / "..data")
 
     def wait_for(part):
-        until(part or "no problem", lambda: [part in text for text in problems(detector)] == [True] * bool(part), detector.program)
+        until(part or "no remark", lambda: [part in text for text in remarks(detector)] == [True] * bool(part), detector.program)
 
     update("first", "retention: 1h # ü\r\n")
     (run.folder / "phi.yaml").symlink_to("..data/phi.yaml")
     detector = Detector(run, "--config=phi.yaml")
     update("changed", "retention: 1h\njoin_within: 2h\n")
     wait_for("phi.yaml has changed, and is not loaded yet")
-    detector.phi("status", statuses=[1])
+    assert "not loaded yet" in detector.phi("status", statuses=[0])
     update("undone", "retention: 1h # ü\r\n")
     wait_for("")
 

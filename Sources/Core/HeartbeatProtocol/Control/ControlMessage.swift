@@ -338,7 +338,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     package var maintenance: [NodeSelection]?
     /// What is wrong at present; nil from a detector before version 0.5.
     public var problems: [Problem]?
-    /// Settings that would suit the fleet better, as sentences; nil if there are none.
+    /// Settings that would suit the fleet better, or a reload that is due, as sentences; nil if there are none.
     package var advice: [String]?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {

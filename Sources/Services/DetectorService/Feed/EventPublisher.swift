@@ -408,7 +408,8 @@ struct EventPublisher: ~Copyable {
         answer.cluster?.nodes = cluster?.link.fleet.count
         answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
         answer.problems = sources.problems
-        answer.advice = sources.links.downNodes.advice.withLock { $0.isEmpty ? nil : $0 }
+        let advice = [links.configurationWatch.warning].compactMap(\.self) + links.downNodes.advice.withLock { $0 }
+        answer.advice = advice.isEmpty ? nil : advice
         answer.alertScope = incidents.link.notifier.scope
         return answer
     }
