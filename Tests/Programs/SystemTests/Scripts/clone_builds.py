@@ -44,10 +44,8 @@ class Clone(unittest.TestCase):
         self.clone = self.home / "a clone"
         write_program(self.home / "bin/swift", SWIFT)
         write_program(self.clone / "tools/setup", "#!/bin/sh\n")
-        for tool in ("phi", "build"):
+        for tool in ("phi", "build", "debug-flags.txt"):
             shutil.copy(ROOT / "tools" / tool, self.clone / "tools")
-        (self.clone / "tools/lib").mkdir()
-        shutil.copy(ROOT / "tools/lib/debug-flags.txt", self.clone / "tools/lib")
         for name in ("Sources/A/a.swift", "Sources/A/b.swift", "Models/any.json", "Package.swift", "README.md", "../builds"):
             (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
             (self.clone / name).touch()
