@@ -59,7 +59,9 @@ extension ParsableCommand {
                 guard exitCode(for: error) == .validationFailure else { exit(explaining: error) }
                 // The parser knows only the last part of the command's name here.
                 var message = type.fullMessage(for: error)
-                for word in ["Usage: ", "See '"] { message = message.replacing(word, with: "\(word)phi ") }
+                for word in ["Usage: ", "See '"] where type != Self.self {
+                    message = message.replacing(word, with: "\(word)phi ")
+                }
                 Console.note(message)
                 exit(withError: ExitCode.validationFailure)
             }

@@ -159,7 +159,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         if addresses.count > 2 * recorded.detector.nodeCount {
             addresses = addresses.filter { recorded.detector.knows($0.key) }
         }
-        addresses[node] = address
+        // For a Unix socket, libzmq adds the numbers of the peer's user, group, and process.
+        addresses[node] = address?.hasPrefix("localhost:") == true ? "localhost" : address
     }
 
     mutating func note(_ reason: FailureReason, at now: Instant) {
