@@ -3,8 +3,9 @@ import PhiCommandSupport
 
 extension Phi: CommandGuide {
     package static let overview = """
-        Phi tells you when a process, a server, or a cron job has died. It learns how
-        long to wait for each of them. To see that, run 'phi demo'.
+        Phi tells you when a process, a server, or a cron job has died. It fits a
+        distribution to each node's heartbeats, and suspects the node when φ reaches its
+        threshold. To see that, run 'phi demo'.
 
         USAGE: phi <subcommand>
 

@@ -59,7 +59,7 @@ extension Explanation {
     }
 
     static func ownRule(ofJobs count: Int) -> String {
-        "\(counted(count, "job")) \(count == 1 ? "follows its" : "follow their") own rule, a due time and a margin, "
+        "\(counted(count, "job")) \(count == 1 ? "follows its" : "follow their") own rule, a due time and a grace time, "
             + "which a policy for a single job replaces."
     }
 

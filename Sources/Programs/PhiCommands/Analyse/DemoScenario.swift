@@ -118,7 +118,7 @@ final class DemoScenario: Sendable {
     /// Shows the timeouts of a steady node and of the jittery one, and gives the jittery one a longer timeout.
     private func tune() async throws {
         let client = try DetectorClient(at: control)
-        var step: String? = "2. Tune: each node has learned its own timeout and its own threshold of φ."
+        var step: String? = "2. Tune: each node has learned its own threshold of φ, and so its own timeout."
         for name in ["demo/node-1", Self.jittery] {
             Self.announce(step.take(), "explain \(name) --control \(control)")
             for sentence in try await client.explain(NodeIdentity(writtenAs: name)).sentences {

@@ -57,7 +57,7 @@ struct ReplayRun: ModelVisitor {
         report.inputs = notes.summaries
         report.withoutConnections = input.isRecording ? "not replayed" : "not in a trace"
         let jobs = nodes.filter { $0.levels[0].effectivePolicy.origin.source == .job }.compactMap(\.job)
-        report.jobRule = jobs.count > 1 ? "each has a due time and a margin of its own" : jobs.first?.rule
+        report.jobRule = jobs.count > 1 ? "each has a due time and a grace time of its own" : jobs.first?.rule
         try finish(report, output)
         try notes.requireWhole()
     }

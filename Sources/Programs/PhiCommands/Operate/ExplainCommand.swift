@@ -11,7 +11,7 @@ struct ExplainCommand: ParsableCommand {
         commandName: "explain",
         abstract: "Explain why a node is trusted or suspected.",
         discussion: """
-            Prints the current state of the node, its timeout at each level, and its last verdicts with their reasons. On a terminal, it draws φ against the silence. \
+            Prints the current state of the node, its φ, its threshold and timeout at each level, and its last verdicts with their reasons. On a terminal, it draws φ against the silence. \
             If 'phi tune --suggest' has a setting for the node, that follows.
 
             Example: phi explain edge/edge-1

@@ -176,7 +176,7 @@ struct TuneCommand: ParsableCommand {
     }
 
     private static func table(_ answer: PoliciesAnswer) -> [String] {
-        let ruleOfJobs = "a due time and a margin"
+        let ruleOfJobs = "a due time and a grace time"
         let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) {
             max($0, PolicyName.of($1).count)
         }

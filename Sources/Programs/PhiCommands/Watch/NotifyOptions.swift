@@ -49,7 +49,7 @@ extension ArgumentHelp {
         ArgumentHelp(
             """
             Send alerts to a receiver, such as slack=URL, ntfy=URL, webhook=URL, or '{slack: URL, repeat: 4h}', or to the receivers \
-            in a configuration file, whose other keys apply too. Repeatable.
+            in a configuration file, whose other keys apply too.
             """, valueName: "receiver|file")
     }
 

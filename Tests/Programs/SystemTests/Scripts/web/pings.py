@@ -257,7 +257,7 @@ def schedules(run):
     site.wait("wrong", to="learning")
     site.program.line("invalid-job-options")
     control = ["--control", site.at["control"], "--timeout=60s"]
-    assert "a due time and a margin" in run.output("tune", *control)
+    assert "a due time and a grace time" in run.output("tune", *control)
     for options in [], ["--what-if=timeout=2x"]:
         assert 'it runs at "0 3 1 jan *" (Asia/Tokyo)' in run.output("tune", "--node=jobs/url", *options, *control)
 
