@@ -6,7 +6,7 @@ import Testing
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
 
-@Suite struct `Three detectors on etcd` {
+@Suite(.slowTestsOnRequest) struct `Three detectors on etcd` {
     @Test func `give a new one the incidents of nodes that died one by one`() throws {
         let history = try TwinHistory(seed: 1)
         for node in 0..<6 {
@@ -205,7 +205,8 @@ import Testing
     }
 
     /// Each set has an order of its own, even within one process. A seed that has failed must fail again.
-    @Test(arguments: [2000, 2001, 2002] as [UInt64]) func `write the same to etcd in each run of a history`(
+    @Test(.tags(.slow), arguments: [2000, 2001, 2002] as [UInt64])
+    func `write the same to etcd in each run of a history`(
         seed: UInt64
     ) throws {
         let runs = try (0..<2).map { _ in
