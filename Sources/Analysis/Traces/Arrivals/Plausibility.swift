@@ -75,7 +75,8 @@ struct Plausibility {
             let column = summary.columns.flatMap(\.node.first).map { " in the column \(quoted($0))" } ?? ""
             let finding = "the file has \(last.count) nodes\(column) for \(rows) heartbeats"
             guard !guesses.node else {
-                throw MalformedLine("\(finding): name the right column with --node-column, or none")
+                let advice = summary.format == "log" ? "; for a part of a word, use a group in --pattern" : ""
+                throw MalformedLine("\(finding): name the right column with --node-column, or none" + advice)
             }
             summary.doubts.append("\(finding), so most nodes have no interval")
         }

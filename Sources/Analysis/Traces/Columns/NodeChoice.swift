@@ -20,6 +20,7 @@ struct NodeChoice {
     }
 
     init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
+        let named = [options.sequenceColumn, options.statusColumn].compactMap { $0.flatMap(sample.index(named:)) }
         if options.nodeColumn == "headers", sample.index(named: "headers") == nil {
             useHeaders(sample, time)
         } else if let cells = options.nodeColumn.flatMap(sample.word(named:)) {
@@ -30,19 +31,26 @@ struct NodeChoice {
             use([sample.column(index)])
             return
         } else if isLog, chooseWord(sample, time) {
+            warnOfHiddenNodes(sample, time, apartFrom: named)
             return
         } else if let index = sample.fields.roles[.node] {
             use([sample.column(index)])
             if sample.column(index).values.count == 1 { warnOfOtherNodes(than: index, sample, time) }
         } else {
             isGuess = true
-            let named = [options.sequenceColumn, options.statusColumn].compactMap { $0.flatMap(sample.index(named:)) }
             let taken = time.taken.union(named).union(sample.fields.roles.values)
             try guess(among: sample.guessable.filter { !taken.contains($0.index) }, sample, time)
         }
         if options.nodeColumn == nil, warnings.isEmpty, Set(codes ?? []).count <= 1 { warnOfWords(sample, time) }
         if isGuess, warnings.isEmpty, nodes == .cells([]) { warnOfNames(sample, time) }
         if options.nodeColumn == nil, warnings.isEmpty { warnOfOneSender(sample, time) }
+        if isLog, options.nodeColumn == nil { warnOfHiddenNodes(sample, time, apartFrom: named) }
+    }
+
+    private mutating func warnOfHiddenNodes(_ sample: TableSample, _ time: TimeChoice, apartFrom named: [Int]) {
+        guard warnings.isEmpty, Set(codes ?? []).count <= 1 else { return }
+        let times = time.times.prefix(sample.consecutive)
+        warnings += [HiddenNodes(sample, times: times, apartFrom: time.taken.union(named)).warning].compactMap(\.self)
     }
 
     /// - Returns: False if the lines of the log have no pace that could show its nodes.

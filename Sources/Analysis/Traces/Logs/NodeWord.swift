@@ -95,7 +95,7 @@ struct NodeWord {
 
 extension TableSample.Column {
     /// Whether its values are like `main.go:71`.
-    fileprivate var hasPlacesInCode: Bool {
+    var hasPlacesInCode: Bool {
         let share = share { cell in
             guard let colon = cell.lastIndex(of: UInt8(ascii: ":")),
                 let point = cell[..<colon].lastIndex(of: UInt8(ascii: "."))
