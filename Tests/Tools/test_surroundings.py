@@ -38,7 +38,8 @@ class Surroundings(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
         shutil.copytree(ROOT / "tools/lib", self.root / "tools/lib")
-        shutil.copy(ROOT / "tools/test", self.root / "tools")
+        for name in ("test", "debug-flags.txt"):
+            shutil.copy(ROOT / "tools" / name, self.root / "tools")
         executable = self.root / ".build/debug/phiPackageTests.xctest"
         executable.parent.mkdir(parents=True)
         executable.write_text(EXECUTABLE)
