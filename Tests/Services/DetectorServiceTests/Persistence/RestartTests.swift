@@ -84,6 +84,8 @@ import Testing
         node.stop()
 
         let second = try site.start()
+        // An old client may send its request on the connection that libzmq is still closing.
+        client = try ControlClient(endpoint: second.control)
         let policies: PoliciesAnswer = try client.request(.policies(of: nil), within: testTimeout)
         #expect(policies.overrides.map(\.policy) == ["phi=9"])
         #expect(policies.overrides.map(\.origin) == ["tune, group edge"])
@@ -91,10 +93,12 @@ import Testing
 
         let otherLevel = try Level(name: "alarm", policy: .phi(8))
         let third = try site.start { $0.policies = PolicyTable(levels: [otherLevel]) }
+        client = try ControlClient(endpoint: third.control)
         let none: PoliciesAnswer = try client.request(.policies(of: nil), within: testTimeout)
         #expect(none.overrides.isEmpty)
         third.service.stop()
         let fourth = try site.start()
+        client = try ControlClient(endpoint: fourth.control)
         let gone: PoliciesAnswer = try client.request(.policies(of: nil), within: testTimeout)
         #expect(gone.overrides.isEmpty)
         fourth.service.stop()
@@ -117,6 +121,7 @@ import Testing
         let late = try second.publisher("edge-2")
         try audience.waitForTrust(in: ["edge-2"])
         #expect(try ["edge-1", "edge-2"].map { try second.node($0).pause?.reason } == ["new racks", "new racks"])
+        client = try ControlClient(endpoint: second.control)
         let resumed: SelectionAnswer = try client.request(.resume(edge), within: testTimeout)
         #expect(resumed.nodes == 2)
         let new = try second.publisher("edge-3")
@@ -130,6 +135,7 @@ import Testing
         #expect(try third.node("edge-4").pause == nil)
         let pattern = NodeTarget.all(NodeSelection(patterns: [try NodePattern("edge-*")]))
         for publisher in [node, late, new, newest] { publisher.stop() }
+        client = try ControlClient(endpoint: third.control)
         let forgotten: SelectionAnswer = try client.request(.forget(pattern), within: testTimeout)
         #expect(forgotten.nodes == 4)
         let error = #expect(throws: ControlError.self) {
@@ -174,6 +180,7 @@ import Testing
         // The node still sends heartbeats, and is new to a service that has all shards again.
         let third = try site.start()
         try audience.waitForTrust(in: ["edge-1"])
+        client = try ControlClient(endpoint: third.control)
         let explained: ExplainAnswer = try client.request(.explain(identity), within: testTimeout)
         #expect(explained.pause == nil)
         node.stop()
