@@ -31,7 +31,8 @@ final class ConfigurationWatch: Sendable {
         }
     }
 
-    /// It is no problem, because each edit would then change the exit status of `phi status`, and fire alert rules.
+    /// Nil unless the file has changed. This is a warning and no `Problem`: a `Problem` changes the exit status of `phi status` and
+    /// fires alert rules, which an ordinary edit must not do.
     var warning: String? { state.withLock { $0.warning } }
 
     func noteReload(of loaded: LoadedFile?) { state.withLock { $0 = State(loaded: loaded) } }

@@ -44,13 +44,16 @@ struct HiddenNodes {
 
     private func mayNameNodes(at index: Int) -> Bool {
         let cells = places[index].part
+        // Names come back, three times each on average, and nine lines in ten have one.
         guard cells.values.count > 1, cells.values.count * 3 <= cells.filled, cells.filled * 10 >= rows.count * 9,
             !cells.hasFractions, !cells.hasOnlyLevels, !describesOneNode(at: index)
         else { return false }
+        // If the values are nodes, the lines of each value keep a pace, and about as steadily as all lines together.
         let cadence = Cadence(rows) { cells.codes[$0] }
         guard cadence.hasConcurrentNodes, cadence.steadiness >= max(0.7, together.steadiness - 0.1) else {
             return false
         }
+        // Many numbers may be a counter that wraps. They count only if the lines are clearly steadier when they are told apart.
         return !cells.isNumeric || cells.values.count <= Self.maxEvenNumbers
             || cadence.steadiness >= together.steadiness + 0.2
     }

@@ -23,6 +23,7 @@ extension Detector {
         let order = nodes.order(of: heartbeat, slot)
         if heartbeat.report == .failed {
             guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else {
+                // A report with the number of the last heartbeat comes from a prober whose probes got no answer.
                 if order == .duplicate { nodes[verdictsOf: slot].noteOutage() }
                 return order
             }
