@@ -138,9 +138,10 @@ struct RecordExchange: Sendable {
         sweep(view, at: now, time: time)
         var parts: [Transaction] = []
         var bytes = 0
+        let changes = pendingByKey
         // A pause that replaces another must be there before that one goes.
         for isPut in [true, false] {
-            for (name, change) in pendingByKey where parts.count < limit && bytes < maxBytes && change.isPut == isPut {
+            for (name, change) in changes where parts.count < limit && bytes < maxBytes && change.isPut == isPut {
                 let json = change.json
                 guard json != view.records[name]?.value else {
                     setPending(name, to: nil)
