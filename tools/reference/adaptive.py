@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The first level of the default detector for one node, as docs/internals/arithmetic.md describes it. All times are seconds.
+"""The first level of the default detector for one node. docs/internals/arithmetic.md explains the idea. All times are seconds.
 
     tools/reference/adaptive.py > Tests/Core/PhiAccrualTests/References/adaptive.csv
 
