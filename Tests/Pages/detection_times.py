@@ -1,4 +1,4 @@
-"""Prints the table of detection times in docs/how-to/choose-a-policy.md, from the 'phi' on the PATH."""
+"""Prints the table of detection times in docs/how-to/tune.md, from the 'phi' on the PATH."""
 import json
 import random
 import subprocess
