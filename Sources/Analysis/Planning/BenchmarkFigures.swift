@@ -1,4 +1,4 @@
-/// What a detector with the default levels and without keys needs on the machine of `docs/internals/benchmarks.md`.
+/// What a detector with the default levels and without keys needs on the machine of `docs/explanation/performance.md`.
 package enum BenchmarkFigures {
     /// Processor time per heartbeat at several rates. It falls as the rate grows, because heartbeats then share wake-ups.
     package struct Curve: Sendable {

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiBinaryCoding
 import PhiCZlib
 
-// The byte format of a recording; `docs/internals/recording-format.md` describes it completely.
+// The byte format of a recording. `Recordings.docc` describes the files and the heartbeats, and `RecordBody.swift` has all inputs.
 
 /// Constants of the file format. No text file and no gzip file begins with `magic`.
 enum RecordingFormat {

@@ -11,7 +11,7 @@ import PhiBinaryCoding
 /// 3. `RegularStalls` has the long gaps that are too rare for the histogram, but certain to come again.
 ///
 /// `AdaptiveLevel` chooses a threshold on the distribution, and `TimeoutBounds` keeps the timeout within the policy and the `Contract`.
-/// `docs/internals/arithmetic.md` has all formulas, and `tools/reference/adaptive.py` is a short implementation of them.
+/// `docs/internals/arithmetic.md` has the main formulas, and `tools/reference/adaptive.py` is a short second implementation.
 package struct AdaptiveModel: ArrivalModel {
     package typealias Threshold = TimeoutRule
     package typealias LevelState = AdaptiveLevel

@@ -1,6 +1,6 @@
 import PhiAccrual
 
-/// One character for each node, by its slot, and the names and labels that are new since the survey before. `docs/reference/http.md` lists the characters.
+/// One character for each node, by its slot, and the names and labels that are new since the survey before. `Page/cells.js` says what each character means.
 package struct FleetCells: Sendable {
     package struct Name: Sendable {
         package let slot: Int

@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiTestSupport
 import Testing
 
-/// `tools/reference/adaptive.py` wrote the table. It follows `docs/internals/arithmetic.md`, and computes with doubles.
+/// `tools/reference/adaptive.py` wrote the table. It is a second implementation of the model, and computes with doubles.
 @Suite struct `The adaptive model and an independent program` {
     @Test(arguments: ["lossy", "stalls", "batches", "worker", "bursts", "changes"])
     func `agree on φ and on the timeout after each gap`(life: String) throws {
