@@ -19,8 +19,8 @@
             rmdir(path)
         }
         package func fill() {
-            _ = FileManager.default.createFile(atPath: path + "/ballast", contents: nil)
-            guard let file = FileHandle(forWritingAtPath: path + "/ballast") else { return }
+            let file = FileHandle(
+                fileDescriptor: open(path + "/ballast", O_WRONLY | O_CREAT | O_APPEND, 0o600), closeOnDealloc: true)
             for size in [4096, 1] { while (try? file.write(contentsOf: Data(repeating: 1, count: size))) != nil {} }
         }
         package func makeRoom() { unlink(path + "/ballast") }

@@ -55,7 +55,7 @@ package struct HookSelection: Sendable {
         guard var change = suspicions[notice.topic], change.place.epoch == notice.place.epoch,
             change.place.sequence < notice.place.sequence
         else { return nil }
-        switch Notice.Code(rawValue: notice.code) {
+        switch notice.meaning {
         case .paused:
             (change.from, change.to, change.explanation) = (.suspected, .left, notice.explanation)
         case .resumed:

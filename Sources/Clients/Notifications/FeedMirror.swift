@@ -68,19 +68,19 @@ package struct FeedMirror: Sendable {
             guard var verdict = NodeVerdict(transition) else { break }
             if isQuorum, !isTracking { verdict.isFirstTrust = false }
             verdicts[transition.level, default: [:]][verdict.node] = transition.to == .forgotten ? nil : verdict
-        case .notice(let notice) where notice.code == NodeNotice.relabelledCode:
+        case .notice(let notice) where notice.meaning == .relabelled:
             guard let node = message.node else { break }
             setLabels(notice.labels, of: node)
             if !isTracking { presentLabels[node] = notice.labels }
-        case .notice(let notice) where notice.code == NodeNotice.forgottenCode:
+        case .notice(let notice) where notice.meaning == .forgotten:
             // A cluster may keep its suspicion for a while after an operator has forgotten the node.
             guard let node = message.node else { break }
             for index in verdicts.values.indices where verdicts.values[index][node]?.verdict == .suspected {
                 verdicts.values[index][node] = nil
             }
-        case .notice(let notice) where notice.code == "undecided" || notice.code == "decided":
+        case .notice(let notice) where notice.meaning == .undecided || notice.meaning == .decided:
             guard let node = message.node else { break }
-            let count = undecided[node, default: 0] + (notice.code == "undecided" ? 1 : -1)
+            let count = undecided[node, default: 0] + (notice.meaning == .undecided ? 1 : -1)
             undecided[node] = count > 0 ? count : nil
         case .notice: break
         }
@@ -169,7 +169,7 @@ extension EventMessage {
     package var isNeededBesideState: Bool {
         switch self {
         case .transition(let transition): transition.to == .forgotten
-        case .notice: amendsVerdicts && amendment != .relabelled
+        case .notice: amendsVerdicts && meaning != .relabelled
         }
     }
 }

@@ -6,6 +6,8 @@ package enum Blindness: Hashable, Sendable {
     case hold(group: String?)
     case overload
     case stateStore
+    /// Damage has cost a part of the stored state, and no person has taken note of that yet.
+    case lostState
     /// The detector's loop does not turn.
     case stalled
     /// A subscriber lacks what it needs from a source: the beacons of a detector, a quorum, or etcd.
@@ -38,7 +40,8 @@ package enum Blindness: Hashable, Sendable {
 extension Incident {
     /// Whether a node could fail unnoticed while it lasts.
     package var hidesFailures: Bool {
-        kind == .blind && subject != Blindness.missingMember.subject.name && !isAboutSomeNodes
+        let harmless: [Blindness] = [.missingMember, .lostState]
+        return kind == .blind && !harmless.contains { $0.subject.name == subject } && !isAboutSomeNodes
     }
 
     package var isAboutSomeNodes: Bool { kind == .blind && Blindness.isAboutSomeNodes(subject) }
@@ -79,7 +82,9 @@ struct BlindSpots: Sendable {
     /// Whether the observer would learn of a node that is heard now. Only trouble with its source or its loop prevents that.
     var canHear: Bool {
         !spots.contains { subject, spot in
-            let harmless: [Blindness] = [.stateStore, .hold(group: subject.group), .missingMember, .undecided, .alone]
+            let harmless: [Blindness] = [
+                .stateStore, .lostState, .hold(group: subject.group), .missingMember, .undecided, .alone,
+            ]
             return spot.end == nil && !harmless.contains { $0.subject == subject }
                 && !Blindness.isAboutSomeNodes(subject.name)
         }
@@ -106,21 +111,21 @@ struct BlindSpots: Sendable {
 
     /// Applies a notice that is about no single node.
     mutating func apply(_ notice: NoticeMessage, at now: Instant) {
-        switch (notice.kind, notice.code) {
-        case (.hold, HoldChange.Phase.begins.rawValue): beginHold(of: notice.group, at: now)
-        case (.hold, HoldChange.Phase.expired.rawValue):
+        switch notice.meaning {
+        case .hold(.begins): beginHold(of: notice.group, at: now)
+        case .hold(.expired):
             // It ends when the incident of its nodes is open.
             let summary = "The nodes that are still silent now count as down"
             let subject = Blindness.hold(group: notice.group).subject
             end(subject, Finding.End(reason: .merged, summary: summary), at: now, delay: after + IncidentTiming.grace)
-        case (.hold, _): set(.hold(group: notice.group), nil, at: now)
-        case (_, "overloaded"): set(.overload, Self.overloadSummary, at: now)
-        case (_, "caught-up"): set(.overload, nil, at: now)
-        case (_, "state-store-lost"):
+        case .hold(.released): set(.hold(group: notice.group), nil, at: now)
+        case .overloaded: set(.overload, Self.overloadSummary, at: now)
+        case .caughtUp: set(.overload, nil, at: now)
+        case .stateStoreLost:
             let reason = notice.explanation.hasSuffix(".") ? String(notice.explanation.dropLast()) : notice.explanation
             set(.stateStore, reason, at: now)
-        case (_, "state-store-recovered"): set(.stateStore, nil, at: now)
-        case (_, "detector-started"):
+        case .stateStoreRecovered: set(.stateStore, nil, at: now)
+        case .detectorStarted:
             endHolds(except: [], at: now)
             for cause in [Blindness.overload, .stateStore, .stalled] { set(cause, nil, at: now) }
         default: break
@@ -204,6 +209,7 @@ extension Blindness {
         case .hold(let group): Subject(.blind, group.map { "hold/\($0)" } ?? "hold", group: group)
         case .overload: Subject(.blind, "overload")
         case .stateStore: Subject(.blind, "state-store")
+        case .lostState: Subject(.blind, "lost-state")
         case .stalled: Subject(.blind, "stalled")
         case .source(let name): Subject(.blind, "source/\(name)")
         case .alone: Subject(.blind, "etcd")
@@ -219,7 +225,7 @@ extension Blindness {
     /// How long it must last. With the defaults, a hold expires earlier, and only its nodes make an incident.
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
-        case .stateStore, .undecided: .zero
+        case .stateStore, .lostState, .undecided: .zero
         case .stalled, .source, .alone, .lockout, .refusal, .expiry, .unknownRuns: after
         case .missingMember: max(after, .seconds(45))
         case .hold, .overload: max(after, min(after * 4, .seconds(60)))
@@ -231,6 +237,7 @@ extension Blindness {
         case .hold(let group): "Suspicions in \(group.map { "group \($0)" } ?? "all groups") are no longer held"
         case .overload: "The detector has caught up"
         case .stateStore: "The detector persists its state again"
+        case .lostState: "The loss of stored state was dealt with"
         case .stalled: "The detector runs again"
         case .source(let name): "Verdicts arrive from \(name) again"
         case .alone: "The detector takes part in its cluster again"

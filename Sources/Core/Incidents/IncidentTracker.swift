@@ -293,17 +293,17 @@ package struct IncidentTracker: Sendable {
     }
 
     private mutating func apply(_ notice: NoticeMessage, about node: NodeIdentity, at now: Instant) {
-        switch notice.code {
-        case Notice.Code.paused.rawValue:
+        switch notice.meaning {
+        case .paused(let seconds):
             let moment = Moment(now: now, time: notice.place.at)
-            let end = moment.time(of: now + Duration(bounding: notice.numbers["seconds"] ?? .infinity))
+            let end = moment.time(of: now + Duration(bounding: seconds ?? .infinity))
             troubles.pause(node, Incident.Pause(until: end, reason: notice.reason ?? ""), at: moment)
-        case Notice.Code.resumed.rawValue: troubles.resume(node, at: now)
-        case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
-        case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
-        case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
-        case NodeNotice.runFailedCode, Notice.Code.runSucceeded.rawValue: applyRun(.notice(notice), at: now)
-        case NodeNotice.forgottenCode:
+        case .resumed: troubles.resume(node, at: now)
+        case .restarted: troubles.noteRestart(of: node, labels: notice.labels, at: now)
+        case .flapping: troubles.noteDamping(of: node, at: now)
+        case .relabelled: troubles.relabel(node, notice.labels, at: now)
+        case .runFailed, .runSucceeded: applyRun(.notice(notice), at: now)
+        case .forgotten:
             if troubles[node]?.isDown == true || troubles.dropped[node] != nil { troubles.forget(node, at: now) }
         default: break
         }
@@ -311,7 +311,7 @@ package struct IncidentTracker: Sendable {
 
     private mutating func applyRun(_ event: EventMessage, at now: Instant) {
         guard let node = event.node else { return }
-        switch event.amendment {
+        switch NodeNotice(event)?.change {
         case .runFailed(let reason, let output):
             troubles.noteFailure(reason, output: output, of: node, at: Moment(now: now, time: event.place.at))
         case .runSucceeded: troubles.noteSuccess(of: node, time: event.place.at, at: now)
@@ -328,7 +328,7 @@ package struct IncidentTracker: Sendable {
         case .transition(let transition) where transition.to == .left: troubles.forget(node, .left, at: now)
         case .transition(let transition) where transition.isForgottenByOperator:
             troubles.forget(node, at: now)
-        case .notice(let notice) where notice.code == NodeNotice.forgottenCode: troubles.forget(node, at: now)
+        case .notice(let notice) where notice.meaning == .forgotten: troubles.forget(node, at: now)
         default: break
         }
     }

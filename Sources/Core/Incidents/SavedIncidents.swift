@@ -132,6 +132,17 @@ extension SavedIncidents.Open {
     }
 }
 
+extension IncidentTracker {
+    /// The suspicions of the nodes that are down in what `saved` has given, and the level that counted.
+    package static func suspicions(savedIn bytes: [UInt8], at time: Timestamp) throws(CorruptData) -> (
+        nodes: [NodeVerdict], level: String?
+    ) {
+        let saved = try SavedIncidents(bytes, at: time)
+        let outages = saved.open.filter { $0.incident.kind == .node || $0.incident.kind == .domain }
+        return (outages.flatMap { $0.nodes.map(\.verdict) }, saved.level)
+    }
+}
+
 extension NodeTroubles {
     var savedReplacements: [String] { replacements.replaced.map(\.description).sorted() }
 

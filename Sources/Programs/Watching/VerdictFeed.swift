@@ -217,9 +217,7 @@ extension VerdictFeed.Item {
 extension QuorumEvent {
     /// Whether enough detectors vote; nil unless it is a notice about their votes.
     fileprivate var hasEnoughVotes: Bool? {
-        guard case .notice(let notice) = message, let voting = notice.numbers["voting"],
-            let required = notice.numbers["required"]
-        else { return nil }
+        guard case .votesChanged(_, let voting, let required) = message.meaning else { return nil }
         return voting >= required
     }
 }

@@ -1,3 +1,4 @@
+import Dispatch
 import Logging
 import PhiAccrual
 import PhiConfiguration
@@ -69,12 +70,13 @@ package final class DetectorService: Service {
         let links = ServiceLinks(
             requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: clocks.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access,
-            configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger), clocks: clocks,
+            configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger),
+            losses: StoredLosses(inState: configuration.state), clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
         let cluster = try Self.linkToCluster(configuration, recovered, agreedClock, links)
         self.cluster = cluster
-        let labels = recovered.labels(of: configuration)
+        let labels = recovered.labels
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,
             source: source, cluster: cluster,
@@ -93,17 +95,16 @@ package final class DetectorService: Service {
                 configuration,
                 scope: Self.alertScope(
                     at: endpoints, agent: source?.agent, folder: configuration.state, logger: logger),
-                http: http, log: log, labels: labels, pauses: recovered.nodePauses, cluster: cluster, links,
+                http: http, log: log, pauses: recovered.nodePauses, cluster: cluster, links,
                 failure: failure)
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
                 levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
                 incidents: incidents.link, store: recovered.store, links: links)
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
-            let outbox = try cluster.map {
-                ClusterOutbox(
-                    $0, try ClusterJournal(configuration, hasOwnPast: log.lastSequence > 0, links))
-            }
+            let outbox = try Self.readPast(
+                recovered.earlierEvents(in: log), hasEvents: log.lastSequence > 0, configuration, cluster: cluster,
+                into: incidents.link.availability, links)
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
@@ -120,6 +121,20 @@ package final class DetectorService: Service {
             started?.stop()
             throw error
         }
+    }
+
+    /// Opens the journal of a cluster, and gives availability the events of earlier runs.
+    private static func readPast(
+        _ own: EarlierEvents, hasEvents: Bool, _ configuration: ServiceConfiguration, cluster: ClusterLink?,
+        into availability: AvailabilityLink, _ links: ServiceLinks
+    ) throws -> ClusterOutbox? {
+        guard let cluster else {
+            availability.inputs.put(.past([own]))
+            return nil
+        }
+        let (journal, past) = try ClusterJournal.open(configuration, hasOwnPast: hasEvents, links)
+        availability.inputs.put(.past(own.followed(by: past, since: journal.since)))
+        return ClusterOutbox(cluster, journal)
     }
 
     private static func linkToCluster(
@@ -159,8 +174,21 @@ package final class DetectorService: Service {
         if let error = failure.error { throw error }
     }
 
+    /// Tries at once to end a loss of the state store. An operator may have made room just before stopping the service.
+    func retryStore() {
+        guard let store = monitor.store, store.loss != nil else { return }
+        store.reopenIfNeeded()
+        // The publisher resumes the store at the end of its turn, so it has done that before it takes the second input.
+        for _ in 0..<2 {
+            let hasTurned = DispatchSemaphore(value: 0)
+            monitor.links.publisher.put(.reading { _ in hasTurned.signal() })
+            _ = hasTurned.wait(timeout: .now() + .seconds(2))
+        }
+    }
+
     /// Publishes the decisions so far, and returns when all threads have ended.
     package func stop() {
+        if !stopPublisher.isSignalled { retryStore() }
         connectionWatch.stop()
         stopDetectorLoop.signal()
         detectorLoop.join()

@@ -21,6 +21,7 @@ struct ProblemSources: Sendable {
         facts.receivers = incidents.notifier.receivers
         facts.incidents = incidents.report.worst.worst
         facts.others = links.access.presentProblems
+        if let loss = links.losses.problem { facts.others.append(Problem(.store, loss)) }
         facts.others += turn.sharedNames.names(at: now).map {
             Problem(
                 .sharedName,

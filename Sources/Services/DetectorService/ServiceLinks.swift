@@ -15,6 +15,7 @@ struct ServiceLinks: Sendable {
     let delivered: DeliveredBytes
     let access: AccessControl
     let configurationWatch: ConfigurationWatch
+    let losses: StoredLosses
     let clocks: ServiceClocks
     let logger: Logger
     let downNodes = DownNodes()

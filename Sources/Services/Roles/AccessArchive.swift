@@ -102,7 +102,7 @@ package struct AccessArchive: Codable, Sendable {
     }
 
     private func adopt(in folder: KeyFolder) throws {
-        folder.makeFolders()
+        try folder.makeFolders()
         if let secretKey, folder.ownKey?.description != publicKey {
             let key = try CurveSecretKey(secretKey)
             rename(folder.ownKeyFile, "\(folder.ownKeyFile).replaced")

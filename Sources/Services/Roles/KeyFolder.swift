@@ -28,7 +28,7 @@ package struct KeyFolder {
             if FileStatus(of: listenFile) != nil { try? update(closedFile, to: "") }
             return settings
         }
-        makeFolders()
+        try makeFolders()
         unlink(closedFile)
         if stated.key == nil, FileStatus(of: ownKeyFile) == nil, errno == ENOENT {
             try replaceFile(at: ownKeyFile, with: CurveSecretKey().fileText(name: "detector"), permissions: 0o600)
@@ -52,9 +52,15 @@ package struct KeyFolder {
         return settings
     }
 
-    func makeFolders() {
+    func makeFolders() throws {
         for slash in ownRoles.indices.dropFirst() where ownRoles[slash] == "/" {
-            mkdir(String(ownRoles[..<slash]), 0o700)
+            let folder = String(ownRoles[..<slash])
+            guard mkdir(folder, 0o700) != 0, case let reason = lastErrorText, FileStatus(of: folder) == nil else {
+                continue
+            }
+            throw InvalidSecurity(
+                "cannot use \(state) as state directory: cannot create \(folder): \(reason); "
+                    + "name a writable directory, or change its owner with chown")
         }
         mkdir(ownRoles, 0o755)
     }

@@ -1,4 +1,5 @@
 import PhiCSQLite
+import PhiPlatform
 
 /// A connection to an SQLite database. Only one thread at a time may use it: its owner has a lock or a queue for that.
 final class Database: @unchecked Sendable {
@@ -101,14 +102,32 @@ final class Database: @unchecked Sendable {
 
     /// Moves pages from the write-ahead log to the database file, without waiting for other connections.
     ///
-    /// - Returns: Number of pages in the write-ahead log; 0 if another checkpoint is running.
+    /// - Returns: Number of pages that had to stay, because a reader needs the state before them; 0 if another checkpoint is running.
+    @discardableResult
     func checkpointIfFree() throws(DatabaseError) -> Int {
         guard let connection else { throw DatabaseError(SQLITE_MISUSE, of: nil) }
         var pages: Int32 = 0
-        let code = sqlite3_wal_checkpoint_v2(connection, nil, SQLITE_CHECKPOINT_PASSIVE, &pages, nil)
+        var moved: Int32 = 0
+        let code = sqlite3_wal_checkpoint_v2(connection, nil, SQLITE_CHECKPOINT_PASSIVE, &pages, &moved)
         if code == SQLITE_BUSY { return 0 }
         try check(code)
-        return Int(pages)
+        return Int(pages - moved)
+    }
+
+    /// Takes the disk space for a database file of this size, in bytes.
+    func reserve(_ size: Int64) throws(DatabaseError) {
+        // SQLite ignores the size unless the file grows in chunks.
+        var chunk: Int32 = 4096
+        var size = size
+        sqlite3_file_control(connection, "main", SQLITE_FCNTL_CHUNK_SIZE, &chunk)
+        guard sqlite3_file_control(connection, "main", SQLITE_FCNTL_SIZE_HINT, &size) == SQLITE_OK else {
+            throw DatabaseError(SQLITE_FULL, of: nil)
+        }
+    }
+
+    /// Deletes the files of a database that is not open.
+    static func remove(at path: String) {
+        for suffix in ["", "-journal", "-wal", "-shm"] { unlink(path + suffix) }
     }
 
     /// Replaces the contents of this database with one consistent state of another.

@@ -152,7 +152,7 @@ final class EventJournal: Sendable {
     private static func checksum(of bytes: ArraySlice<UInt8>) -> UInt32 { bytes.withUnsafeBytes { crc32(of: $0) } }
 
     private static func loss(of path: String, _ code: Int32) -> StoreError {
-        .lost(file: path, reason: code == ENOSPC || code == EDQUOT ? "the disk is full" : reason(code))
+        .lost(file: path, reason: code == ENOSPC || code == EDQUOT ? StoreError.fullDisk : reason(code))
     }
     private static func reason(_ code: Int32) -> String { String(cString: strerror(code)) }
 }

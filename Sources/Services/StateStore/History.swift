@@ -99,8 +99,7 @@ extension Database {
                 try add(HistoryEntry(first))
             }
         }
-        try trimHistory(
-            before: newest.subtractingSaturated(bounds.age), below: bytes - bounds.size, rows: 2 * events.count)
+        try trimHistory(to: bounds, at: newest, rows: 2 * events.count)
     }
 
     private func lastOfHistory() throws -> (id: Int64, bytes: Int64) {
@@ -117,14 +116,24 @@ extension Database {
         return entries.first
     }
 
-    private func trimHistory(before instant: Int64, below bytes: Int64, rows: Int) throws {
-        let first = try value(of: "SELECT id, at, bytes FROM history ORDER BY id LIMIT 1") {
-            (id: $0.integer(at: 0), at: $0.integer(at: 1), bytes: $0.integer(at: 2))
+    func historyExceeds(_ bounds: HistoryBounds, at time: Int64) throws -> Bool {
+        let first = try value(of: "SELECT at, bytes FROM history ORDER BY id LIMIT 1") {
+            (at: $0.integer(at: 0), bytes: $0.integer(at: 1))
         }
-        guard let first, first.at < instant || first.bytes <= bytes else { return }
+        guard let first else { return false }
+        return try first.at < time.subtractingSaturated(bounds.age)
+            || first.bytes <= lastOfHistory().bytes - bounds.size
+    }
+
+    /// Removes those among the first entries that exceed the bounds.
+    func trimHistory(to bounds: HistoryBounds, at time: Int64, rows: Int) throws {
+        guard try historyExceeds(bounds, at: time) else { return }
         try run(
-            "DELETE FROM history WHERE id < ? AND (at < ? OR bytes <= ?)",
-            [.integer(first.id.addingSaturated(Int64(rows))), .integer(instant), .integer(bytes)])
+            "DELETE FROM history WHERE id < (SELECT min(id) FROM history) + ? AND (at < ? OR bytes <= ?)",
+            [
+                .number(rows), .integer(time.subtractingSaturated(bounds.age)),
+                .integer(lastOfHistory().bytes - bounds.size),
+            ])
     }
 
     /// - Parameter limit: Number of entries that are read.
@@ -173,7 +182,7 @@ extension StateStore {
         var page: (entries: [HistoryEntry], last: Int64)?
         try perform { file in
             try file.read { database in
-                // By ids, so that a page of damaged rows is not taken for the end.
+                // By ids, so that a page of unreadable rows is not taken for the end.
                 let next = try database.integer(of: "SELECT min(id) FROM history WHERE id > ?", [.integer(id)])
                 guard let first = next else { return }
                 let last = first.addingSaturated(Int64(limit - 1))

@@ -12,8 +12,7 @@ extension StoreDatabase {
         try write { database in
             let table = EventTable(database)
             try table.add(records.flatMap(\.events))
-            for change in records.lazy.flatMap(\.changes) { try database.apply(change) }
-            try database.put(StoredNumber(last.number), into: "journal")
+            try database.apply(records.flatMap(\.changes), through: last.number)
             if let first { try table.shortenLog(to: first, keeping: history) }
         }
     }
@@ -26,7 +25,7 @@ extension StoreDatabase {
         lastRecord: UInt64, isWhole: Bool
     ) {
         let (records, damage) = try journal.records()
-        var (number, sequence) = try read { (try $0.number(in: "journal") ?? 0, try EventTable($0).lastSequence()) }
+        var (number, sequence) = try read { (try $0.lastAppliedRecord(), try EventTable($0).lastSequence()) }
         var (unapplied, isWhole): (ArraySlice<JournalRecord>, Bool) = ([], damage == nil)
         for var record in records where record.number > number {
             isWhole = isWhole && record.number == number + 1

@@ -4,12 +4,13 @@ import PhiHeartbeatProtocol
 
 /// Written to the journal as a unit, all or nothing: events, and the changes that follow from them.
 struct JournalRecord {
-    /// Counts from 1 across all runs. The table `journal` has the number of the last record that the tables contain.
+    /// Counts from 1 across all runs.
     var number: UInt64
     var events: [PackedEvent]
     var changes: [StoreChange]
 
-    var rows: Int { events.count + changes.count }
+    /// A measure of its size. Most events come with a change, which is much smaller.
+    var rows: Int { max(events.count, changes.count) }
 }
 
 extension JournalRecord: BinaryCodable {
@@ -63,6 +64,8 @@ extension StoreChange: BinaryCodable {
         case pauseWithBeginning = 6
         case selectionPause = 7
         case selectionPauseEnd = 8
+        case requestedForgetting = 9
+        case node = 10
     }
 
     package func write(to writer: inout BinaryWriter) {
@@ -95,6 +98,12 @@ extension StoreChange: BinaryCodable {
         case .forgetting(let key):
             writer.write(Kind.forgetting.rawValue)
             writer.write(key)
+        case .requestedForgetting(let key):
+            writer.write(Kind.requestedForgetting.rawValue)
+            writer.write(key)
+        case .node(let facts):
+            writer.write(Kind.node.rawValue)
+            writer.write(facts)
         case .life(let life):
             writer.write(Kind.life.rawValue)
             writer.write(life.key)
@@ -131,6 +140,8 @@ extension StoreChange: BinaryCodable {
         case .selectionPauseEnd: self = .selectionPauseEnd(try reader.integer())
         case .resumption: self = .resumption(try reader.state())
         case .forgetting: self = .forgetting(try reader.state())
+        case .requestedForgetting: self = .requestedForgetting(try reader.state())
+        case .node: self = .node(try reader.state())
         case .life:
             self = .life(
                 StoredLife(

@@ -7,13 +7,14 @@ package struct MissedChanges: Sendable {
         case pause(NodeKey)
         case selectionPause(Int64)
         case forgetting(NodeKey)
+        case facts(NodeKey)
         case life(NodeKey)
         case formerLife
     }
     private var last: [Subject: (number: Int, change: StoreChange)] = [:]
     private var count = 0
 
-    /// Beyond this number, only changes by operators are added. Nodes that are forgotten meanwhile then return at the next start.
+    /// Beyond this number, only facts of nodes and changes by operators are added. Nodes that are forgotten meanwhile then return at the next start.
     static let capacity = 300_000
 
     package init() {}
@@ -23,7 +24,16 @@ package struct MissedChanges: Sendable {
 
     package mutating func add(_ change: StoreChange) {
         let subject = Self.subject(of: change)
-        guard last.count < Self.capacity || change.isOperatorChange || last[subject] != nil else { return }
+        var change = change
+        if let key = change.forgottenNode { last[.facts(key)] = nil }
+        if case .node(let news) = change {
+            if case .node(var facts)? = last[subject]?.change {
+                facts.apply(news)
+                change = .node(facts)
+            }
+        } else if last.count >= Self.capacity, !change.isOperatorChange, last[subject] == nil {
+            return
+        }
         if case .formerLife(let life) = change, case .formerLife(let known)? = last[subject]?.change, known >= life {
             return
         }
@@ -38,7 +48,8 @@ package struct MissedChanges: Sendable {
         case .resumption(let key): .pause(key)
         case .selectionPause(let pause): .selectionPause(pause.id)
         case .selectionPauseEnd(let id): .selectionPause(id)
-        case .forgetting(let key): .forgetting(key)
+        case .forgetting(let key), .requestedForgetting(let key): .forgetting(key)
+        case .node(let facts): .facts(facts.key)
         case .life(let life): .life(life.key)
         case .formerLife: .formerLife
         }

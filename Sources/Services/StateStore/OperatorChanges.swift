@@ -55,8 +55,12 @@ package enum StoreChange: Hashable, Sendable {
     case selectionPause(StoredSelectionPause)
     /// The planned absence with this ID ended.
     case selectionPauseEnd(Int64)
-    /// Deletes a node's learned state and its pause. Its tuned policies stay.
+    /// Deletes a node's facts, its learned state, and its pause. Its tuned policies stay.
     case forgetting(NodeKey)
+    /// The same, as an operator has asked for it.
+    case requestedForgetting(NodeKey)
+    /// What is new of a node's facts.
+    case node(NodeFacts)
     /// A node was started again.
     case life(StoredLife)
     /// A node with this life was forgotten. The highest one counts.
@@ -65,15 +69,37 @@ package enum StoreChange: Hashable, Sendable {
     /// Whether an operator made this change. Operators may not repeat a lost change.
     var isOperatorChange: Bool {
         switch self {
-        case .tuning, .pause, .resumption, .selectionPause, .selectionPauseEnd: true
-        case .forgetting, .life, .formerLife: false
+        case .tuning, .pause, .resumption, .selectionPause, .selectionPauseEnd, .requestedForgetting: true
+        case .forgetting, .node, .life, .formerLife: false
+        }
+    }
+
+    package var forgottenNode: NodeKey? {
+        switch self {
+        case .forgetting(let key), .requestedForgetting(let key): key
+        default: nil
         }
     }
 }
 
 extension Database {
+    /// - Parameter record: The last journal record that the tables contain with these changes.
+    func apply(_ changes: [StoreChange], through record: UInt64) throws {
+        for change in changes { try apply(change) }
+        // The changes of facts carry the number, which saves a page.
+        if try !FactTable(self).add(changes, record: record) { try put(StoredNumber(record), into: "journal") }
+    }
+
+    /// The number of the last journal record whose content is in the tables.
+    func lastAppliedRecord() throws -> UInt64 {
+        let ofFacts = try integer(of: "SELECT record FROM node_changes ORDER BY last DESC LIMIT 1") ?? 0
+        return max(try number(in: "journal") ?? 0, UInt64(clamping: ofFacts))
+    }
+
+    /// Applies a change to all tables but those of `FactTable`.
     func apply(_ change: StoreChange) throws {
         switch change {
+        case .node: break
         case .tuning(let level, let scope, let policy?):
             try put(Tuning(level: level, scope: scope, policy: policy), into: "tunings")
         case .tuning(let level, let scope, nil):
@@ -85,7 +111,8 @@ extension Database {
         case .resumption(let key): try delete(key, from: "pauses")
         case .selectionPause(let pause): try put(pause, into: "selection_pauses")
         case .selectionPauseEnd(let id): try run("DELETE FROM selection_pauses WHERE id = ?", [.integer(id)])
-        case .forgetting(let key): for table in ["learned", "pauses", "lives"] { try delete(key, from: table) }
+        case .forgetting(let key), .requestedForgetting(let key):
+            for table in ["learned", "pauses", "lives"] { try delete(key, from: table) }
         case .life(let life): try put(life, into: "lives")
         case .formerLife(let life):
             let known = try number(in: "former_life") ?? 0

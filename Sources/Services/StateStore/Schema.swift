@@ -2,26 +2,34 @@
 enum Schema {
     /// Each makes the tables of one version from those of the version before. The first makes version 1.
     private static let migrations: [@Sendable (Database) throws -> Void] = [
-        makeTables, makeAppliedPosition, makeLives, makeHistory, makeSelectionPauses, makeEventBlocks,
+        makeTables, makeAppliedPosition, makeLives, makeHistory, makeSelectionPauses, makeEventBlocks, makeNodeFacts,
     ]
     /// The table of the versions whose migrations have run. Its name is a part of the stored format.
-    private static let versions = "grdb_migrations"
+    static let versions = "grdb_migrations"
 
-    /// Brings the tables to the present version, with one transaction for each version.
+    /// Brings the tables to a version, by default the present one, with one transaction for each version.
     ///
     /// - Throws: `StoreError.tooNew` if a later release has migrated them.
-    static func migrate(_ database: Database, at path: String) throws {
+    static func migrate(_ database: Database, at path: String, to last: Int = .max) throws {
         try database.execute("CREATE TABLE IF NOT EXISTS \(versions) (identifier TEXT NOT NULL PRIMARY KEY)")
         var done: Set<String> = []
         try database.run("SELECT identifier FROM \(versions)") { done.insert($0.text(at: 0)) }
         let known = (1...migrations.count).map(String.init)
         guard done.isSubset(of: known) else { throw StoreError.tooNew(file: path) }
-        for (version, migration) in zip(known, migrations) where !done.contains(version) {
+        for (version, migration) in zip(known, migrations.prefix(last)) where !done.contains(version) {
             try database.write { database in
                 try migration(database)
                 try database.run("INSERT INTO \(versions) VALUES (?)", [.text(version)])
             }
         }
+    }
+
+    /// The names of the tables whose rows have checksums.
+    static func tables(in database: Database) throws -> [String] {
+        var names: [String] = []
+        let query = "SELECT name FROM sqlite_master WHERE type = 'table' AND sql LIKE '%checksum INTEGER%'"
+        try database.run(query) { names.append($0.text(at: 0)) }
+        return names
     }
 
     /// Every row ends with its checksum. `meta` has one row, `events` has the newest events, and `state` has the last
@@ -107,5 +115,15 @@ enum Schema {
             CREATE TABLE observed (id INTEGER PRIMARY KEY, until INTEGER NOT NULL, checksum INTEGER NOT NULL);
             """)
         try database.convertFormerEventTables()
+    }
+
+    /// The two tables of `FactTable`. `StoreRecovery` fills them from the events, once it has applied the journal.
+    @Sendable private static func makeNodeFacts(in database: Database) throws {
+        try database.execute(
+            """
+            CREATE TABLE nodes (key INTEGER PRIMARY KEY, facts BLOB NOT NULL, checksum INTEGER NOT NULL);
+            CREATE TABLE node_changes (
+                last INTEGER PRIMARY KEY, record INTEGER NOT NULL, changes BLOB NOT NULL, checksum INTEGER NOT NULL);
+            """)
     }
 }

@@ -4,12 +4,12 @@ import PhiPlatform
 import PhiPlatformFoundation
 
 /// Which file a path leads to.
-struct FileIdentity: Hashable {
+package struct FileIdentity: Hashable, Sendable {
     private let device: UInt64
     private let number: UInt64
 
     /// Nil if there is no such file.
-    init?(_ path: String) {
+    package init?(_ path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
         self.init(status)
@@ -33,7 +33,9 @@ struct FileIdentity: Hashable {
 /// | `id` | a random text, from the first backup on |
 /// | `origin` | says which file it is itself, so that a copy of the folder is noticed |
 /// | `incidents`, `notifications`, `scope` | open incidents, what receivers have acknowledged, and the scope of alerts; no part of the state store |
-/// | `phi.sqlite.damaged-…` | files that could not be read; the last two sets are kept |
+/// | `lost` | what damage has cost; a person deletes it |
+/// | `repaired` | a repaired database that is about to replace the damaged one |
+/// | `phi.sqlite.damaged-…` | files that were damaged; the last two sets are kept |
 /// | `phi.sqlite.replaced-…` | files that a backup has replaced; the last two sets are kept |
 ///
 /// Deleting `complete` signals that events are missing, because deleting needs no space on a full disk.
@@ -49,6 +51,13 @@ struct StateFolder: ~Copyable {
 
     var database: String { path + "/phi.sqlite" }
     var journal: String { database + "-events" }
+    var repaired: String { path + "/repaired" }
+    /// The bytes that the write-ahead log has, or can still take.
+    var room: Double {
+        var disk = statvfs()
+        guard statvfs(path, &disk) == 0, disk.f_blocks > 0 else { return .infinity }
+        return Double(disk.f_bavail) * Double(disk.f_frsize) + Double(FileStatus(of: database + "-wal")?.size ?? 0)
+    }
     /// Of the database and the journal, in bytes.
     var size: Int {
         Self.suffixes.reduce(0) { sum, suffix in
@@ -153,18 +162,30 @@ struct StateFolder: ~Copyable {
     /// Why files are moved aside. It is a part of their new names.
     enum Discard: String { case damaged, replaced }
 
-    /// Moves the files of the state store out of the way.
+    /// Puts the repaired database in the place of the damaged one, if a repair has come so far.
+    ///
+    /// - Returns: The new path of the damaged database.
+    @discardableResult
+    func adoptRepaired(at unixMilliseconds: UInt64) throws(StoreError) -> String? {
+        guard access(repaired, F_OK) == 0 else { return nil }
+        let place = try setAside(as: .damaged, at: unixMilliseconds)
+        guard rename(repaired, database) == 0 else { throw .cannotOpen(database, in: path, errno) }
+        fsync(folder)
+        return place
+    }
+
+    /// Moves the database out of the way. The journal goes with one that is replaced, and stays for one that is repaired.
     ///
     /// - Returns: The new path of the database.
     @discardableResult
     func setAside(as discard: Discard, at unixMilliseconds: UInt64) throws(StoreError) -> String {
-        markIncomplete()
+        if discard == .replaced { markIncomplete() }
         let stamp = Date(timeIntervalSince1970: Double(unixMilliseconds / 1000)).formatted(
             Date.ISO8601FormatStyle(dateSeparator: .omitted, timeSeparator: .omitted, timeZone: .gmt))
         var place = "\(database).\(discard)-\(stamp)"
         while access(place, F_OK) == 0 { place += "+" }
-        if (try? FileManager.default.attributesOfItem(atPath: journal)[.size] as? Int) == 0 { unlink(journal) }
-        for suffix in Self.suffixes {
+        if discard == .replaced, FileStatus(of: journal)?.size == 0 { unlink(journal) }
+        for suffix in discard == .replaced ? Self.suffixes : Self.suffixes.dropLast() {
             guard rename(database + suffix, place + suffix) == 0 || errno == ENOENT else {
                 throw .unusable(
                     folder: path, reason: "\(database)\(suffix) is \(discard) and cannot be moved: \(Self.reason())")

@@ -1,13 +1,13 @@
 import PhiPlatform
 
 extension StateStore {
-    /// A larger store would take too much memory.
+    /// A larger store would take too much memory, so it is copied without its history.
     private static let maxCopiedBytes = 512 << 20
 
     /// Opens a copy of a state store in memory, with a new event log. SQLite must write even to read, which a full disk prevents.
     ///
     /// - Returns: Nil if the folder has no state store, or if it cannot be copied.
-    package static func openCopy(of path: String, at unixMilliseconds: UInt64) -> (
+    package static func openCopy(of path: String, history: HistoryBounds, at unixMilliseconds: UInt64) -> (
         store: StateStore, found: StoreContents
     )? {
         let names = ["phi.sqlite", "phi.sqlite-wal", "phi.sqlite-events"].filter {
@@ -15,12 +15,24 @@ extension StateStore {
         }
         let size = names.reduce(0) { $0 + (FileStatus(of: "\(path)/\($1)")?.size ?? 0) }
         var template = Array("/dev/shm/phi-XXXXXX".utf8CString)
-        guard size > 0, size <= maxCopiedBytes, mkdtemp(&template) != nil else { return nil }
+        guard size > 0, mkdtemp(&template) != nil else { return nil }
         let copy = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
         // The open files stay readable.
         defer { removeFolder(copy) }
-        guard names.allSatisfy({ copyFile("\(path)/\($0)", to: "\(copy)/\($0)") }) else { return nil }
-        return try? open(in: copy, at: unixMilliseconds)
+        func copyFiles(_ names: [String]) -> Bool {
+            names.allSatisfy { copyFile("\(path)/\($0)", to: "\(copy)/\($0)") }
+        }
+        if size <= maxCopiedBytes, copyFiles(names),
+            let opened = try? open(in: copy, history: history, at: unixMilliseconds)
+        {
+            return opened
+        }
+        removeFolder(copy)
+        guard mkdir(copy, 0o700) == 0, copyFiles(names.filter { $0 == "phi.sqlite-events" }),
+            (try? Salvage.copy("\(path)/phi.sqlite", to: "\(copy)/phi.sqlite", omitting: ["history"], isExclusive: true))
+                != nil
+        else { return nil }
+        return try? open(in: copy, history: history, at: unixMilliseconds)
     }
 }
 

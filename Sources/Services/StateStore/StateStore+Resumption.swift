@@ -12,34 +12,49 @@ package protocol PresentLog {
 }
 
 extension StateStore {
-    /// Opens the files anew after a loss, and tries whether they can be written. That may take seconds. The state store stays lost
-    /// until `resume`.
-    package func reopen() throws(StoreError) {
+    /// Opens the files anew after a loss, repairs them if they are damaged, and tries whether they can be written. That may take
+    /// seconds. The state store stays lost until `resume`.
+    package func reopen(at unixMilliseconds: UInt64) throws(StoreError) {
         try database.withLock { (file) throws(StoreError) in
-            guard folder.isInPlace(identity) else { throw .replaced(file: folder.database) }
+            guard isInPlace else { throw .replaced(file: folder.database) }
             // After a fault of the disk, a connection may be in a transaction that cannot be rolled back.
             file.take()?.close()
             do {
-                let opened = try StoreDatabase(folder.database, needsCheck: false)
-                let journal = try EventJournal(folder.journal, in: folder.path)
-                let (lastRecord, _) = try opened.catchUp(with: journal, keeping: historyBounds)
-                try opened.writeDurably(Self.tryRoom)
-                try journal.removeAll()
-                backlog.withLock { $0.reopen(journal, lastRecord: lastRecord) }
-                file = opened
+                do { file = try openForResumption(at: unixMilliseconds) } catch let error
+                    where StoreDamage.isProven(by: error)
+                {
+                    _ = try Repair.run(in: folder, history: historyBounds, at: unixMilliseconds)
+                    identity.withLock { $0 = FileIdentity(folder.database) }
+                    file = try openForResumption(at: unixMilliseconds)
+                }
             } catch { throw StoreError(error, with: folder.database, in: folder.path) }
         }
     }
 
+    private func openForResumption(at unixMilliseconds: UInt64) throws -> StoreDatabase {
+        let wasDamaged = if case .damaged = loss { true } else { false }
+        let opened = try StoreDatabase(folder.database, needsCheck: wasDamaged)
+        try opened.finishCheckpoint(toleratingPages: 0)
+        try opened.makeRoom(in: folder, keeping: historyBounds, at: unixMilliseconds)
+        let journal = try EventJournal(folder.journal, in: folder.path)
+        let (lastRecord, _) = try opened.catchUp(with: journal, keeping: historyBounds)
+        try opened.writeDurably(Self.tryRoom)
+        try journal.removeAll()
+        backlog.withLock { $0.reopen(journal, lastRecord: lastRecord) }
+        return opened
+    }
+
     /// Prepares `resume` for a state store that could be opened only after the service had begun its log.
     ///
+    /// - Parameter wasCopied: Whether the service has started from a copy of this state store.
     /// - Throws: `.notLoaded` if it has state that the service lacks.
-    package func prepareLateResumption(found: StoreContents) throws(StoreError) {
+    package func prepareLateResumption(found: StoreContents, wasCopied: Bool) throws(StoreError) {
         // If the service ends before `resume`, the next start must begin a new log.
         folder.markIncomplete()
+        guard !wasCopied else { return }
         var hasNodes = false
         try perform { hasNodes = try $0.read { try $0.integer(of: "SELECT 1 FROM learned LIMIT 1") != nil } }
-        guard !hasNodes, found.tunings.isEmpty, found.selectionPauses.isEmpty else {
+        guard !hasNodes, found.nodes.isEmpty, found.tunings.isEmpty, found.selectionPauses.isEmpty else {
             throw .notLoaded(file: folder.database)
         }
     }
@@ -58,12 +73,13 @@ extension StateStore {
             try losingOnFailure {
                 try file.writeDurably { database in
                     try write(log, to: database)
-                    for change in changes { try database.apply(change) }
+                    try database.apply(changes, through: database.lastAppliedRecord())
                 }
                 let (first, last) = try file.read {
                     (try EventTable($0).firstSequence(), try EventTable($0).lastSequence())
                 }
                 compaction.withLock { $0 = Compaction() }
+                merge.withLock { $0 = FactMerge() }
                 try folder.markComplete()
                 let lastRecord = backlog.withLock { backlog in
                     backlog.endLoss(firstSequence: first, lastSequence: last)
@@ -77,11 +93,14 @@ extension StateStore {
     private func write(_ log: some PresentLog, to database: Database) throws {
         let table = EventTable(database)
         var header = try database.logHeader()
-        if header?.epoch == log.epoch, let missed = log.allEvents(after: try table.lastSequence()) {
+        let isSameLog = header?.epoch == log.epoch
+        if isSameLog, try table.firstSequence() != EventTable.damagedStart,
+            let missed = log.allEvents(after: try table.lastSequence())
+        {
             return try table.add(missed)
         }
-        try table.removeAll(keeping: historyBounds)
         let (events, state) = log.contents
+        try table.removeAll(keeping: historyBounds, before: isSameLog ? events.first?.sequence ?? .max : .max)
         try table.fill(log: events, state: state)
         header?.epoch = log.epoch
         if let header { try database.put(header, into: "meta") }

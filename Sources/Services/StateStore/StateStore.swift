@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import Synchronization
 
-/// Persists events, learned state, and operator changes across restarts.
+/// Persists events, the facts and the learned state of nodes, and operator changes across restarts.
 ///
 /// One thread may append and enqueue while another writes to the tables. These two calls do not wait for such a write, unless the
 /// journal is full. Queries do.
@@ -16,20 +16,23 @@ package final class StateStore: Sendable {
     private static let deletedAtOnce: UInt64 = 64
 
     let folder: StateFolder
-    let identity: FileIdentity?
+    /// Of the database. Only a repair changes it.
+    let identity: Mutex<FileIdentity?>
     private let capacity: UInt64
-    let historyBounds: HistoryBounds
+    package let historyBounds: HistoryBounds
     /// Nil once it is closed. A method that needs both locks takes this one first.
     let database: Mutex<StoreDatabase?>
     let backlog: Mutex<StoreBacklog>
     /// Used only with the lock of the database.
     let compaction: Mutex<Compaction>
+    /// Used only with the lock of the database.
+    let merge = Mutex(FactMerge())
 
     init(
         folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, compaction: Compaction,
         capacity: Int, history: HistoryBounds
     ) {
-        identity = FileIdentity(folder.database)
+        identity = Mutex(FileIdentity(folder.database))
         self.folder = folder
         self.capacity = UInt64(max(1, capacity))
         historyBounds = history
@@ -82,16 +85,23 @@ package final class StateStore: Sendable {
     /// - Throws: Also if the files were deleted or replaced, even if there is nothing to move.
     package func checkpoint() throws(StoreError) {
         try perform { file in
-            guard folder.isInPlace(identity) else { throw StoreError.replaced(file: folder.database) }
+            guard isInPlace else { throw StoreError.replaced(file: folder.database) }
+            let isBusy = pendingRows >= rowsPerCheckpoint
             if try !moveRecords(through: .max, to: file) { try compact(file) }
+            try merge.withLock { try $0.stepIfDue(in: file, isBusy: isBusy) }
         }
     }
 
-    private func compact(_ file: StoreDatabase) throws {
+    var isInPlace: Bool { folder.isInPlace(identity.withLock { $0 }) }
+
+    /// - Returns: Whether a step was due.
+    @discardableResult
+    func compact(_ file: StoreDatabase) throws -> Bool {
         let startOfLog = backlog.withLock { $0.firstSequence }
-        try compaction.withLock { compaction in
-            guard compaction.isDue(startOfLog: startOfLog) else { return }
+        return try compaction.withLock { compaction in
+            guard compaction.isDue(startOfLog: startOfLog) else { return false }
             try file.write { try compaction.step(in: EventTable($0), capacityOfLog: Int(capacity)) }
+            return true
         }
     }
 
@@ -150,7 +160,7 @@ package final class StateStore: Sendable {
     package func forEachStoredNode(_ body: (StoredNode) -> Void) throws(StoreError) -> Int {
         var damaged = 0
         try perform { file in
-            let last = backlog.withLock { $0.lastChanges }
+            let last = backlog.withLock { $0.lastForgetting }
             while try moveRecords(through: last, to: file) {}
             try file.read { database in
                 try database.forEach(StoredNode.self, of: "learned", orderedBy: "key") { node in

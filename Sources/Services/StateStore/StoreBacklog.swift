@@ -43,8 +43,8 @@ struct StoreBacklog {
     var pageCount: Int { pages.count }
     var isJournalFull: Bool { rows >= Self.maxJournal.rows || journal.size >= Self.maxJournal.bytes }
     var hasOperatorChanges: Bool { lastOperatorChanges >= records.first?.number ?? .max }
-    /// The number of the last record that has changes; 0 if none has.
-    var lastChanges: UInt64 { records.last { !$0.changes.isEmpty }?.number ?? 0 }
+    /// The number of the last record that forgets a node; 0 if none does.
+    var lastForgetting: UInt64 { records.last { $0.changes.contains { $0.forgottenNode != nil } }?.number ?? 0 }
 
     // MARK: Adding
 
@@ -56,7 +56,7 @@ struct StoreBacklog {
         records.append(record)
         if record.hasOperatorChanges { lastOperatorChanges = record.number }
         (rows, lastRecord, lastSequence) = (rows + record.rows, record.number, events.last?.sequence ?? lastSequence)
-        let forgotten = Set(changes.compactMap { if case .forgetting(let key) = $0 { key } else { nil } })
+        let forgotten = Set(changes.compactMap(\.forgottenNode))
         if !forgotten.isEmpty { removeFromPages(forgotten) }
     }
 
@@ -98,7 +98,7 @@ struct StoreBacklog {
 
     /// The oldest page, and the record up to which the tables must be before it is stored. Later records must come after it.
     mutating func dequeuePage() -> (page: StoredPage, after: UInt64)? {
-        pages.popFirst().map { ($0, lastChanges) }
+        pages.popFirst().map { ($0, lastForgetting) }
     }
 
     /// The records for one checkpoint, none of them after the one with this number. It stops adding them at `most` rows.

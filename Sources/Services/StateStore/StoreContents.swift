@@ -10,8 +10,8 @@ package struct StoreContents: Sendable {
     package internal(set) var log: [PackedEvent] = []
     /// The last event of each topic since the log began, in order, without those of forgotten nodes.
     package internal(set) var lastEvents: [PackedEvent] = []
-    /// If a new log has begun, the readable `lastEvents` of the one before. Only they have the labels of nodes that announce nothing.
-    package internal(set) var lastEventsOfFormerLog: [PackedEvent] = []
+    /// What was shown of each node, also in earlier logs.
+    package internal(set) var nodes: [NodeKey: NodeFacts] = [:]
     package internal(set) var tunings: [Tuning] = []
     package internal(set) var pauses: [StoredPause] = []
     package internal(set) var selectionPauses: [StoredSelectionPause] = []
@@ -32,42 +32,28 @@ package struct StoreContents: Sendable {
 }
 
 extension StoreContents {
-    /// Gives the last transitions of living nodes their present life and labels. The store keeps those transitions as they were published.
-    package mutating func updateStateWithPresentLives() {
-        Self.update(&lastEvents, with: lives)
-        Self.update(&lastEventsOfFormerLog, with: lives)
+    /// Makes a node suspected that is no job, and whose stored trust is older than this time.
+    package mutating func suspect(_ node: NodeIdentity, at level: String, since time: Int64) {
+        nodes[NodeKey(of: node)]?.suspect(at: level, since: time)
     }
 
-    private static func update(_ lastEvents: inout [PackedEvent], with lives: [NodeKey: StoredLife]) {
-        // By the topics of the nodes' notices.
-        var laterLabels: [FeedTopic: [String: String]] = [:]
+    /// The `lastEvents` as a new subscriber must get them. The store keeps transitions as they were published, but a living node may have
+    /// another life or other labels by now. A node that was forgotten while a level did not exist has left a transition behind.
+    package var presentState: [PackedEvent] {
         var packer = EventPacker()
-        for index in lastEvents.indices.reversed() {
-            let event = lastEvents[index]
-            if event.verdict == nil, case let notice = event.unpacked {
-                laterLabels[notice.topic] = notice.labelsOfNotice
-            }
-            guard event.verdict?.isUp == true, !lives.isEmpty || !laterLabels.isEmpty,
-                case (_, let group?, let name?) = event.names,
-                let node = try? NodeIdentity(group: group, name: name)
-            else { continue }
-            let stored = lives[NodeKey(of: node)]
+        return lastEvents.compactMap { event in
+            guard case (let level?, let group?, let name?) = event.names else { return event }
+            guard let node = try? NodeIdentity(group: group, name: name), let facts = nodes[NodeKey(of: node)],
+                facts[level] != nil
+            else { return nil }
+            let life = lives[facts.key]
+            guard event.verdict?.isUp == true, facts.isAmended || life != nil else { return event }
             var present = PresentLife()
-            present.incarnation = stored?.incarnation
-            present.life = stored?.life
-            present.labels = laterLabels[FeedTopic(level: nil, group: group, node: name)]
-            if stored != nil || present.labels != nil {
-                lastEvents[index] = packer.pack(present.updating(event.unpacked))
-            }
+            present.incarnation = life?.incarnation
+            present.life = life?.life
+            present.labels = facts.labels
+            return packer.pack(present.updating(event.unpacked))
         }
-    }
-}
-
-extension StoredEvent {
-    /// Nil unless it is a notice with the labels of its node. Before version 0.6, some kinds of notices had none.
-    fileprivate var labelsOfNotice: [String: String]? {
-        guard let message = try? EventMessage(self), message.node != nil else { return nil }
-        return message.labels.isEmpty ? PresentLife(message)?.labels : message.labels
     }
 }
 
@@ -87,13 +73,16 @@ struct LogHeader: Hashable, StoredRow {
         (epoch, boot, isClean) = (try row.integer(), try row.text(), try row.integer(Int.self) != 0)
     }
 
+    /// Whether the machine may have stopped without warning while the service ran.
+    func hasMachineStopped(boot: String?) -> Bool { !isClean && boot != self.boot }
+
     /// Why events that subscribers saw may be missing; nil if none are.
     ///
     /// - Parameter isComplete: Whether all events were persisted before they were published, as far as the service
     ///   knows.
     func incompleteReason(boot: String?, isComplete: Bool) -> String? {
         if !isComplete { return "the end of the old log is missing because the detector ran without its state store" }
-        if isClean || boot == self.boot { return nil }
+        guard hasMachineStopped(boot: boot) else { return nil }
         return "the end of the old log may be missing because the machine stopped while the detector ran"
     }
 }
@@ -111,6 +100,12 @@ struct StoredNumber: StoredRow {
 }
 
 extension Database {
+    func derivedFacts(from lastEvents: [PackedEvent]) throws -> [NodeKey: NodeFacts] {
+        let startOfHistory = try integer(of: "SELECT at FROM history ORDER BY id LIMIT 1") ?? .max
+        let followsEarlierLog = startOfHistory / 1_000_000 < Int64(clamping: try logHeader()?.epoch ?? 0)
+        return NodeFacts.derived(from: lastEvents, followsEarlierLog: followsEarlierLog)
+    }
+
     func logHeader() throws -> LogHeader? {
         var header: LogHeader?
         try forEach(LogHeader.self, of: "meta", orderedBy: "id") { header = $0 }

@@ -9,12 +9,12 @@ import Synchronization
 /// Commits go to SQLite's write-ahead log and do not wait for the disk (`synchronous=NORMAL`). The kernel has them when
 /// a commit returns, so the end of this process loses none; a machine stop may lose the last ones.
 final class StoreDatabase: Sendable {
-    /// Databases up to this size, in bytes, are checked at each start, which takes some tenths of a second. Larger ones
-    /// are checked only if something went wrong.
+    /// Databases up to this size, in bytes, are checked at each start, which takes some tenths of a second. In larger ones,
+    /// the history and the structure are checked only if something went wrong.
     private static let maxCheckedSize = 256 << 20
-    /// Pages written to the write-ahead log before they are moved to the file. Each checkpoint costs one commit a write
-    /// to the disk itself.
-    private static let pagesPerCheckpoint = 4000
+    /// In bytes.
+    private static let pageSize = 4096
+    private static let pagesFreedAtOnce = 128
 
     /// In KiB. Few pages are needed again, and the kernel has those.
     private static let cacheSize = 512
@@ -23,6 +23,12 @@ final class StoreDatabase: Sendable {
     private let checkpoints: CheckpointThread
     /// The length of the write-ahead log when the last checkpoint began, in pages.
     private let checkpointedPages = Atomic(0)
+    /// Pages written to the write-ahead log before they are moved to the file. Each checkpoint waits for the disk, so a large
+    /// database gathers more.
+    private let pagesPerCheckpoint = Atomic(0)
+    /// Whether pages were freed that the file still has.
+    private let isShrinking = Atomic(false)
+    private let hasTriedRewriting = Atomic(false)
 
     /// - Parameter needsCheck: Whether to check the database whatever its size.
     /// - Throws: `StoreDamage`, `StoreError.tooNew`, `StoreError.foreign`, or an SQLite error.
@@ -31,7 +37,7 @@ final class StoreDatabase: Sendable {
         try DatabaseHeader(path)?.check(path)
         database = try Self.connect(to: path)
         checkpoints = CheckpointThread(try Self.connect(to: path))
-        if needsCheck || FileStatus(of: path)?.size ?? 0 <= Self.maxCheckedSize { try check() }
+        try Self.check(database, isThorough: needsCheck || FileStatus(of: path)?.size ?? 0 <= Self.maxCheckedSize)
         try Schema.migrate(database, at: path)
         try database.write { database in
             let version = try database.integer(of: "PRAGMA user_version") ?? 0
@@ -48,13 +54,15 @@ final class StoreDatabase: Sendable {
 
     private static func connect(to path: String) throws -> Database {
         let database = try Database(path: path)
+        if try database.integer(of: "PRAGMA page_count") == 0 {
+            try database.execute("PRAGMA auto_vacuum = INCREMENTAL")
+        }
         guard try database.text(of: "PRAGMA journal_mode = WAL") == "wal" else {
             throw DatabaseError(code: SQLITE_IOERR, message: "the file system does not support a write-ahead log")
         }
         try database.execute(
             """
             PRAGMA synchronous = NORMAL;
-            PRAGMA journal_size_limit = 20000000;
             PRAGMA cache_size = -\(cacheSize);
             PRAGMA secure_delete = FAST;
             """)
@@ -62,9 +70,13 @@ final class StoreDatabase: Sendable {
         return database
     }
 
-    private func check() throws {
-        let verdict = try database.text(of: "PRAGMA quick_check(1)")
-        if verdict != "ok" { throw StoreDamage(verdict ?? "the integrity check gave no result") }
+    /// - Throws: `StoreDamage`, or an SQLite error.
+    static func check(_ database: Database, isThorough: Bool) throws {
+        if isThorough {
+            let verdict = try database.text(of: "PRAGMA quick_check(1)")
+            if verdict != "ok" { throw StoreDamage(verdict ?? "the integrity check gave no result") }
+        }
+        try database.checkRows(of: Schema.tables(in: database).filter { isThorough || $0 != "history" })
     }
 
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result { try database.read(body) }
@@ -72,22 +84,70 @@ final class StoreDatabase: Sendable {
     /// Runs `body` in one transaction, all or nothing.
     func write(_ body: (Database) throws -> Void) throws {
         if let failure = checkpoints.failure { throw failure }
-        try database.write(body)
-        // SQLite reuses the log from its start only after a checkpoint has moved all of it. A concurrent checkpoint
-        // never does while commits do not pause. It has moved most by then, so this costs two waits for the disk.
-        if checkpoints.consumeLongLogFlag() { _ = try database.checkpointIfFree() }
+        var pages = 0
+        try database.write { database in
+            try body(database)
+            // If a checkpoint needed room, a full disk would keep the write-ahead log from being reused, even to delete rows.
+            pages = Int(try database.integer(of: "PRAGMA page_count") ?? 0)
+            try database.reserve(Int64(pages * Self.pageSize))
+        }
+        try boundLog(pagesPerCheckpoint: min(max(pages / 4 / 256, 1), 16) * 256)
+    }
+
+    /// Keeps the write-ahead log within four checkpoints: 4 MB for a small database, and 64 MB for a large one.
+    private func boundLog(pagesPerCheckpoint step: Int) throws {
+        if pagesPerCheckpoint.exchange(step, ordering: .relaxed) != step {
+            try database.execute("PRAGMA journal_size_limit = \(2 * step * Self.pageSize)")
+        }
         // A shorter log has been reused from its start.
         if database.logPages < checkpointedPages.load(ordering: .relaxed) {
             checkpointedPages.store(0, ordering: .relaxed)
         }
-        if database.logPages - checkpointedPages.load(ordering: .relaxed) >= Self.pagesPerCheckpoint { checkpoint() }
+        // SQLite reuses the log from its start only after a checkpoint has moved all of it. A concurrent checkpoint
+        // never does while commits do not pause. It has moved most by then, so this costs two waits for the disk.
+        if database.logPages >= 4 * step { return try finishCheckpoint(toleratingPages: 16 * step) }
+        if database.logPages - checkpointedPages.load(ordering: .relaxed) >= step { checkpoint() }
+    }
+
+    /// - Throws: Also if a reader keeps more pages than these in the write-ahead log, which would then grow without bound.
+    func finishCheckpoint(toleratingPages tolerated: Int) throws {
+        checkpoints.wait()
+        guard try database.checkpointIfFree() <= tolerated else { throw DatabaseError(SQLITE_BUSY, of: nil) }
+    }
+
+    /// Moves the write-ahead log to the database file and gives its room back, unless a reader still needs it.
+    func emptyLog() throws {
+        checkpoints.wait()
+        if try database.checkpointIfFree() == 0 { _ = try database.text(of: "PRAGMA wal_checkpoint(TRUNCATE)") }
     }
 
     /// Runs `body` in one transaction that survives a machine stop, and waits for the disk.
     func writeDurably(_ body: (Database) throws -> Void) throws {
         try database.execute("PRAGMA synchronous = FULL")
-        try database.write(body)
+        try write(body)
         try database.execute("PRAGMA synchronous = NORMAL")
+    }
+
+    /// Takes one step in giving free pages back to the file system, and returns whether there was anything to do.
+    ///
+    /// A tenth of the file may stay free, because the next rows will need it.
+    func releaseFreePages() throws -> Bool {
+        let free = try database.integer(of: "PRAGMA freelist_count") ?? 0
+        let all = try database.integer(of: "PRAGMA page_count") ?? 0
+        guard free > max(32, all / 10) else {
+            if isShrinking.exchange(false, ordering: .relaxed) { try emptyLog() }
+            return false
+        }
+        if try database.integer(of: "PRAGMA auto_vacuum") != 0 {
+            try write { try $0.execute("PRAGMA incremental_vacuum(\(Self.pagesFreedAtOnce))") }
+            isShrinking.store(true, ordering: .relaxed)
+            return true
+        }
+        // A file of schema 6 or earlier must be written anew first. That needs room, and may fail without harm.
+        guard free > all / 4, !hasTriedRewriting.exchange(true, ordering: .relaxed) else { return false }
+        try? database.execute("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
+        try emptyLog()
+        return true
     }
 
     /// Starts a checkpoint in the background: what was committed reaches the disk soon.
@@ -106,7 +166,7 @@ final class StoreDatabase: Sendable {
 struct DatabaseHeader {
     /// “Phi1” in ASCII.
     static let application: UInt32 = 0x5068_6931
-    static let version: UInt32 = 6
+    static let version: UInt32 = 7
     /// 0 in files of Phi 0.1.
     private let application: UInt32
     private let version: UInt32
@@ -130,11 +190,8 @@ struct DatabaseHeader {
 ///
 /// A checkpoint waits for the disk several times. Commits continue meanwhile at the end of the write-ahead log.
 private final class CheckpointThread: Sendable {
-    /// Number of pages above which the write-ahead log counts as long.
-    private static let longLog = 16_384
     private struct Progress {
         var isRunning = false
-        var longLogFlag = false
         var failure: DatabaseError?
     }
     /// Used only on `queue`.
@@ -148,14 +205,6 @@ private final class CheckpointThread: Sendable {
     /// bound.
     var failure: DatabaseError? { progress.withLock(\.failure) }
 
-    /// Whether a checkpoint since the last call ended with a long write-ahead log. Resets the flag.
-    func consumeLongLogFlag() -> Bool {
-        progress.withLock { progress in
-            defer { progress.longLogFlag = false }
-            return progress.longLogFlag
-        }
-    }
-
     func begin() {
         let isFirst = progress.withLock { progress in
             defer { progress.isRunning = true }
@@ -164,12 +213,15 @@ private final class CheckpointThread: Sendable {
         guard isFirst else { return }
         queue.async { [self] in
             var after = Progress()
-            do throws(DatabaseError) { after.longLogFlag = try connection.checkpointIfFree() > Self.longLog } catch {
+            do throws(DatabaseError) { try connection.checkpointIfFree() } catch {
                 after.failure = error
             }
             progress.withLock { [after] in $0 = after }
         }
     }
+
+    /// Waits until no checkpoint is running.
+    func wait() { queue.sync {} }
 
     func close() { queue.sync { connection.close() } }
 }

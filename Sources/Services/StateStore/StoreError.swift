@@ -12,8 +12,10 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case tooNew(file: String)
     /// Another program made the file.
     case foreign(file: String)
-    /// The disk is full or fails, or the file is locked or damaged. Detection can continue without a state store.
+    /// The disk is full or fails, or the file is locked. Detection can continue without a state store.
     case lost(file: String, reason: String)
+    /// The file proved to be damaged while the service ran. `reopen` repairs it.
+    case damaged(file: String, reason: String)
     /// Someone deleted or replaced the file while the service ran, perhaps to restore it. So the service leaves it alone.
     case replaced(file: String)
     /// The service had to start without the state in this file. To write to it now would hide that nodes are not watched.
@@ -34,6 +36,8 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case .lost(let file, let reason):
             "cannot use \(file.escapingControls): \(reason.escapingControls); "
                 + "the detector persists nothing meanwhile, and tries again every few seconds"
+        case .damaged(let file, let reason):
+            "\(file.escapingControls) is damaged (\(reason.escapingControls)); the detector repairs it, and persists nothing meanwhile"
         case .notLoaded(let file):
             "\(file.escapingControls) can be used again, but the detector had to start without the nodes and changes in it; "
                 + "restart the detector to load them"
@@ -42,6 +46,8 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
                 + "until the next start, the detector persists no events and no changes"
         }
     }
+
+    static let fullDisk = "the disk is full: make room, or lower 'limits.history_size' and restart the detector"
 
     /// A file, or the folder itself, that cannot be created or opened.
     /// - Parameter code: The error number.
@@ -70,12 +76,16 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             self = error
             return
         }
+        if StoreDamage.isProven(by: error) {
+            self = .damaged(file: file, reason: "\(error)")
+            return
+        }
         self =
             switch (error as? DatabaseError)?.code {
             case SQLITE_CANTOPEN where Self.isDiskFull(at: folder): .cannotOpen(file, in: folder, ENOSPC)
             case SQLITE_READONLY, SQLITE_CANTOPEN, SQLITE_PERM, SQLITE_AUTH:
                 .unusable(folder: folder, reason: "cannot open \(file) for writing")
-            case SQLITE_FULL: .lost(file: file, reason: "the disk is full")
+            case SQLITE_FULL: .lost(file: file, reason: Self.fullDisk)
             case SQLITE_BUSY, SQLITE_LOCKED: .lost(file: file, reason: "another program has locked it")
             case SQLITE_IOERR: .lost(file: file, reason: "the disk failed or is full (\(error))")
             default: .lost(file: file, reason: "it may be damaged, which only a restart mends (\(error))")
@@ -87,6 +97,11 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 struct StoreDamage: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }
+
+    /// Whether the error can have no other cause.
+    static func isProven(by error: any Error) -> Bool {
+        error is StoreDamage || [SQLITE_CORRUPT, SQLITE_NOTADB].contains((error as? DatabaseError)?.code)
+    }
 
     /// Whether the file itself is damaged, as opposed to a fault of the disk, another program, or permissions.
     static func explains(_ error: any Error) -> Bool {

@@ -46,9 +46,9 @@ struct RowReader {
     private let row: Row
     private var unread: Range<Int32>
 
-    fileprivate init(_ row: Row) throws(StoreDamage) {
+    fileprivate init(_ row: Row, from first: Int32 = 0) throws(StoreDamage) {
         self.row = row
-        unread = 0..<max(0, row.columnCount - 1)
+        unread = first..<max(first, row.columnCount - 1)
         var checksum = RowChecksum()
         for column in unread {
             switch row.type(at: column) {
@@ -100,7 +100,21 @@ struct RowReader {
     }
 }
 
+extension Row {
+    /// Whether the columns from this one on have the checksum that the last one states.
+    func isIntact(from first: Int32 = 0) -> Bool { (try? RowReader(self, from: first)) != nil }
+}
+
 extension Database {
+    /// - Throws: `StoreDamage` if a row of these tables has a wrong checksum.
+    func checkRows(of tables: [String]) throws {
+        for table in tables {
+            try run("SELECT * FROM [\(table)]") { row in
+                if !row.isIntact() { throw StoreDamage("a row of the table \(table) has a wrong checksum") }
+            }
+        }
+    }
+
     /// Writes a row. It replaces a row with the same primary key.
     func put(_ value: some StoredRow, into table: String) throws {
         let row = value.row
@@ -114,10 +128,14 @@ extension Database {
         try run("SELECT * FROM \(table) ORDER BY \(order)") { try body(Value(reading: $0)) }
     }
 
-    /// The rows of a query for all columns of a table, without damaged ones.
+    /// The rows of a query for all columns of a table.
+    /// - Throws: `StoreDamage` if one has a wrong checksum.
     func select<Value: StoredRow>(_ sql: String, _ parameters: [StoredValue]) throws -> [Value] {
         var values: [Value] = []
-        try run(sql, parameters) { if let value = Value(reading: $0) { values.append(value) } }
+        try run(sql, parameters) { row in
+            if let value = Value(reading: row) { return values.append(value) }
+            if !row.isIntact() { throw StoreDamage("a row has a wrong checksum") }
+        }
         return values
     }
 }

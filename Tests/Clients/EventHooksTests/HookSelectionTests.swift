@@ -29,7 +29,7 @@ import Testing
         }
         mutating func notice(_ code: String, of node: String) throws {
             let node = try NodeIdentity(group: "lab", name: node)
-            try publish(.notice(NoticeMessage(code: code, about: node, at: place(sequence + 1))))
+            try publish(.notice(NoticeMessage(.other(code: code), about: node, at: place(sequence + 1))))
         }
         private mutating func publish(_ message: EventMessage) throws {
             sequence += 1

@@ -36,7 +36,7 @@ import Testing
             ("undecided", ["opened blind"]), ("undecided", []), ("decided", []), ("decided", ["closed blind"]),
         ] {
             let place = EventPosition(epoch: 1, sequence: 1, previous: 0, at: time)
-            apply(mirror.receive(.notice(NoticeMessage(code: code, about: node, at: place))))
+            apply(mirror.receive(.notice(NoticeMessage(.other(code: code), about: node, at: place))))
             #expect(changes() == expected)
         }
     }

@@ -46,7 +46,7 @@ import Testing
         change.run = TransitionMessage.Run()
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
-        var notice = NoticeMessage(code: "paused", about: nil, at: place)
+        var notice = NoticeMessage(.other(code: "paused"), about: nil, at: place)
         notice.incident = Incident()
         notice.incident?.runs = ["jobs/backup: it missed a run"]
         notice.reason = "new disk"

@@ -18,8 +18,6 @@ import Testing
         message.cause = seconds.map { _ in "timeout" }
         let event = StoredEvent(.transition(message))
         #expect(try EventMessage(event) == .transition(message))
-        #expect(event.timeoutSeconds == seconds)
-        #expect(event.silenceSeconds == message.silenceSeconds)
         #expect(event.cause == message.cause)
         #expect(!event.isFirstHeartbeat)
     }
@@ -35,6 +33,6 @@ import Testing
         #expect(rest(json) == "")
         #expect(rest(json + "}") == nil)
         #expect(rest(#"}""#) == nil)
-        #expect(event.timeoutSeconds == nil && event.silenceSeconds == nil && event.cause == nil)
+        #expect(event.cause == nil)
     }
 }

@@ -47,7 +47,7 @@ private struct Past {
         _ code: String, of name: String? = nil, at seconds: Double, _ numbers: [String: Double] = [:],
         incident: Incident? = nil
     ) {
-        var notice = NoticeMessage(code: code, about: name.map(identity), at: place(at: seconds))
+        var notice = NoticeMessage(.other(code: code), about: name.map(identity), at: place(at: seconds))
         (notice.numbers, notice.incident) = (numbers, incident)
         book.apply(stored(.notice(notice)))
     }
@@ -129,8 +129,8 @@ private struct Past {
 
     @Test func `has a node whose last transition and pause are older than the history`() throws {
         var past = Past(maxAge: 1000)
-        let last = past.set("g/a", .suspected, at: -5000, isKept: false)
-        past.book.restore(last: last)
+        past.book.restore(
+            NodeVerdict(identity("g/a"), .suspected, since: Past.time(-5000)), at: "suspect", isJob: false)
         past.book.restore(pauseOf: identity("g/a"), until: Past.time(100).unixNanoseconds)
         #expect(try past.seconds(of: "g/a", at: 300) == [0, 200, 100, 0, 0])
         past.book.trim(at: Past.time(9000))
@@ -141,10 +141,11 @@ private struct Past {
 
     @Test func `goes on in a new log, without the nodes that it does not restore`() throws {
         var past = Past()
-        past.set("g/quiet", .trusted, at: 20, startedAt: 20, isKept: false)
+        past.book.note(identity("g/quiet"), watchedAt: "suspect", since: Past.time(20).unixNanoseconds)
+        past.set("g/quiet", .trusted, at: 20, isKept: false)
         for name in ["g/kept", "g/lost"] { past.set(name, .trusted, at: 50) }
         past.beginLog(at: 200)
-        past.set("g/quiet", .trusted, at: 200, startedAt: 20)
+        past.set("g/quiet", .trusted, at: 200, startedAt: 199)
         past.set("g/kept", .trusted, at: 200)
         past.notice("detector-started", at: 200, ["away_seconds": 100])
         #expect(try past.seconds(of: "g/quiet", at: 300) == [180, 0, 0, 0, 100])

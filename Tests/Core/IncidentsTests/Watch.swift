@@ -91,7 +91,7 @@ struct Watch {
     ) {
         run(to: seconds)
         let place = EventPosition(epoch: 1, sequence: 1, previous: 0, at: time)
-        var notice = NoticeMessage(code: code, about: name.map(identity), at: place)
+        var notice = NoticeMessage(.other(code: code), about: name.map(identity), at: place)
         notice.labels = name.flatMap { labels[$0] } ?? [:]
         edit(&notice)
         apply(.events([.notice(notice)]))

@@ -153,7 +153,7 @@ extension FuzzTarget {
         try require((try? EventMessage(stored)) != nil, "an event can be stored and read again")
         if case .transition(let change) = message {
             try require(
-                (stored.timeoutSeconds, stored.silenceSeconds) == (change.threshold.seconds, change.silenceSeconds),
+                stored.formerVerdict == change.from,
                 "a search finds the fields that parsing gives")
         }
         var book = AvailabilityBook(levels: ["suspect"], maxAge: .seconds(86_400))

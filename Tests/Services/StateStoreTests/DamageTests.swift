@@ -20,26 +20,55 @@ import Testing
         return scratch
     }
 
-    @Test(arguments: ["garbage", "truncated", "torn pages", "no database", "other tables"])
-    func `is moved aside, and a new one is created`(kind: String) throws {
+    @Test(arguments: ["garbage", "no database", "deleted"])
+    func `that is lost as a whole is replaced, and a person is told`(kind: String) throws {
         let scratch = try prepared()
         switch kind {
         case "garbage": try scratch.corrupt { for index in 0..<100 { $0[index] = 0x55 } }
-        case "truncated": try scratch.corrupt { $0.removeLast($0.count / 2) }
-        case "torn pages":
-            try scratch.corrupt { bytes in for index in 8192..<(bytes.count / 2) { bytes[index] = UInt8(index & 0xFF) }
-            }
         case "no database": try scratch.corrupt { $0 = Array("Dear diary,".utf8) }
-        default: try scratch.execute("DROP TABLE event_blocks; CREATE TABLE event_blocks (a)")
+        default: unlink(scratch.database)
         }
         var (store, found): (StateStore?, StoreContents) = try scratch.open(at: 1_800_000_000_000)
         #expect(found.epoch == 1_800_000_000_000 && found.events.isEmpty && found.tunings.isEmpty)
-        #expect(scratch.damaged == ["phi.sqlite.damaged-20270115T080000Z"])
-        #expect(found.warnings.contains { $0.contains("damaged-20270115T080000Z") })
+        #expect(scratch.damaged == (kind == "deleted" ? [] : ["phi.sqlite.damaged-20270115T080000Z"]))
         try store?.append([.transition(1)])
         store = nil
         found = try scratch.open(at: 1_900_000_000_000).found
         #expect(found.epoch == 1_800_000_000_000 && found.lastSequence == 1 && found.warnings.isEmpty)
+        #expect(scratch.lost.contains(LossNote.everything))
+    }
+
+    @Test func `loses only the rows of a damaged page, and names them`() throws {
+        let whole = try prepared()
+        // The first page has the list of tables, and an inner page leads to all rows of its table.
+        let kinds = Array(try Data(contentsOf: URL(fileURLWithPath: whole.database))).enumerated().filter {
+            $0.offset % 4096 == 0
+        }
+        for (start, kind) in cases(kinds.dropFirst(), quicklyOneIn: 3) where kind != 5 {
+            let scratch = try whole.killed()
+            try scratch.corrupt { $0.replaceSubrange(start..<start + 4096, with: repeatElement(0, count: 4096)) }
+            let (store, found) = try scratch.open(at: 5000)
+            let nodes = try store.learnedNodes.count
+            #expect(nodes == 300 || nodes >= 290 && scratch.lost.contains("learned about"), "\(start): \(nodes)")
+            #expect(found.tunings.isEmpty == scratch.lost.contains("policies"), "\(start): \(scratch.lost)")
+            #expect(found.events == Self.events || found.epoch == 5000, "\(start)")
+        }
+    }
+
+    @Test func `with another table of the same name keeps the other tables`() throws {
+        let scratch = try prepared()
+        try scratch.execute("DROP TABLE event_blocks; CREATE TABLE event_blocks (a)")
+        let found = try scratch.open(at: 5000).found
+        #expect(
+            found.epoch == 5000 && found.tunings.count == 1 && scratch.lost.hasSuffix("Lost: a part of the history"))
+    }
+
+    @Test(arguments: [false, true]) func `is repaired although a kill interrupts that`(wasMovedAside: Bool) throws {
+        let scratch = try prepared()
+        try FileManager.default.copyItem(atPath: scratch.database, toPath: scratch.path + "/repaired")
+        if wasMovedAside { unlink(scratch.database) } else { try scratch.corrupt { $0 = Array("Dear diary,".utf8) } }
+        let found = try scratch.open(at: 5000).found
+        #expect(found.events == Self.events && found.tunings.count == 1)
     }
 
     @Test func `is deleted once two newer ones exist`() throws {
@@ -57,9 +86,9 @@ import Testing
         try scratch.replace("g/n12/", by: "g/n13/")
         let (store, found) = try scratch.open(at: 5000)
         #expect(found.epoch == 5000 && found.events.isEmpty && found.state.isEmpty)
-        #expect(found.tunings.count == 1 && scratch.damaged.isEmpty)
+        #expect(found.tunings.count == 1 && scratch.lost.hasSuffix("Lost: a part of the history"))
         #expect(try store.learnedNodes.count == 300)
-        #expect(found.warnings.count == 1 && found.warnings[0].contains("cannot be read"))
+        #expect(found.warnings[0].contains("cannot be read"))
     }
 
     @Test func `that lacks an event starts a new log`() throws {
@@ -73,7 +102,7 @@ import Testing
         let scratch = try prepared()
         try scratch.execute("UPDATE event_blocks SET last = \(key) WHERE last = 300")
         let found = try scratch.open(at: 5000).found
-        #expect(found.epoch == 5000 && found.lastEventsOfFormerLog.count == 40)
+        #expect(found.epoch == 5000)
     }
 
     @Test(arguments: cases(1...60 as ClosedRange<UInt64>, quicklyOneIn: 4))
@@ -97,15 +126,14 @@ import Testing
         #expect(found.state.allSatisfy(Self.events.contains))
         #expect(found.tunings.allSatisfy { $0 == Tuning(level: "suspect", scope: .everyone, policy: .phi(4)) })
         var nodes: [StoredNode] = []
-        do { _ = try store.forEachStoredNode { nodes.append($0) } } catch {
-            guard case .lost = error else { throw error }
-        }
+        _ = try store.forEachStoredNode { nodes.append($0) }
         #expect(nodes.allSatisfy(Self.nodes.contains))
+        #expect(nodes.count == 300 && found.tunings.count == 1 || !scratch.lost.isEmpty)
     }
 }
 
 @Suite struct `Damage while the service runs` {
-    @Test func `disables the state store for this run, and the next start moves the file aside`() throws {
+    @Test func `disables the state store until it is repaired`() throws {
         let scratch = Scratch()
         try {
             let store = try scratch.open(at: 1000).store
@@ -123,10 +151,11 @@ import Testing
             }
             #expect(throws: StoreError.self) { _ = try store.forEachStoredNode { _ in } }
             let loss = #expect(throws: StoreError.self) { try store.append([.transition(1)]) }
-            guard case .lost = loss else {
+            guard case .damaged = loss else {
                 Issue.record("\(String(describing: loss))")
                 return
             }
+            try store.reopen(at: 2000)
         }()
         let found = try scratch.open(at: 5000).found
         #expect(found.epoch == 5000 && scratch.damaged.count == 1)

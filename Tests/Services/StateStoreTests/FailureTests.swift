@@ -54,6 +54,7 @@ import Testing
                 }
                 #expect(reason.contains("full"))
             }()
+            disk.fill()  // Closing has freed the room of the write-ahead log.
             let stillFull = #expect(throws: StoreError.self) {
                 try StateStore.open(in: disk.state, boot: "one", at: 2000)
             }
@@ -69,19 +70,13 @@ import Testing
         }
 
         @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-        func `whose checkpoint failed reports it with the next commit`() throws {
+        func `needs no room to move its commits to the database file`() throws {
             let disk = try #require(SmallDisk(mebibytes: 4))
             let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
-            // These rows are too few to start a checkpoint. They are in the write-ahead log, and the full disk has no
-            // room to move them to the database file.
-            try store.store((1...1500).map { .numbered($0) })
+            // These rows are too few to start a checkpoint.
+            try store.store((1...1000).map { .numbered($0) })
             disk.fill()
-            try store.perform { $0.checkpoint() }
-            // The checkpoint runs on another thread. An empty commit needs no room, so only that can make one fail.
-            let loss = #expect(throws: StoreError.self) {
-                for _ in 0..<100_000 { try store.store([StoredNode]()) }
-            }
-            #expect(loss?.description.contains("full") == true)
+            #expect(throws: Never.self) { try store.perform { try $0.finishCheckpoint(toleratingPages: 0) } }
         }
 
         @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))

@@ -277,13 +277,13 @@ import Testing
         #expect(try scratch.loggedEvents() == 1)
     }
 
-    @Test func `is moved aside together with damaged tables`() throws {
+    @Test func `keeps its changes if the tables are lost`() throws {
         let (scratch, _) = try prepared()
         try scratch.corrupt { $0 = Array("Dear diary,".utf8) }
         try FileManager.default.removeItem(atPath: scratch.database + "-wal")
         let found = try scratch.open(at: 86_400_000).found
-        #expect(found.epoch == 86_400_000 && found.tunings.isEmpty && found.events.isEmpty)
-        #expect(scratch.damaged.contains("phi.sqlite.damaged-19700102T000000Z-events"))
+        #expect(found.epoch == 86_400_000 && !found.tunings.isEmpty)
+        #expect(scratch.lost.contains(LossNote.everything))
     }
 
     @Test(arguments: [false, true]) func `blocks the start if the journal cannot be opened`(isPipe: Bool) throws {

@@ -51,9 +51,10 @@ import Testing
         try scratch.replace("together in a month", by: "together in a mouth")
         let (store, found) = try scratch.open()
         var nodes: [StoredNode] = []
-        #expect(try store.forEachStoredNode { nodes.append($0) } == 1)
+        #expect(
+            try store.forEachStoredNode { nodes.append($0) } == 0 && scratch.lost.contains("learned about some nodes"))
         #expect(Set(nodes) == [.numbered(1), .numbered(3)])
-        #expect(found.groups.isEmpty && found.warnings.count == 1 && found.warnings[0].contains("learned"))
+        #expect(found.groups.isEmpty && scratch.lost.contains("learned about some groups"))
     }
 }
 
@@ -99,7 +100,7 @@ import Testing
         try scratch.replace("phi=8", by: "phi=9")
         let found = try scratch.open().found
         #expect(found.tunings == [Tuning(level: "evict", scope: .everyone, policy: .phi(12))])
-        #expect(found.warnings.count == 1 && found.warnings[0].contains("1 policy set by 'phi tune'"))
+        #expect(scratch.lost.contains("policies that 'phi tune' has set"))
     }
 }
 
@@ -133,6 +134,6 @@ import Testing
         try killed.execute("UPDATE lives SET life = 1 WHERE key = 1")
         let found = try killed.open().found
         #expect(found.lives.count == 2 && found.formerLife == 7)
-        #expect(found.warnings == ["lost the number of restarts of some nodes: damaged in the state store"])
+        #expect(killed.lost.contains("the number of restarts"))
     }
 }

@@ -51,7 +51,7 @@ import Testing
         let scratch = try database(of: "0.5.0")
         try scratch.execute("UPDATE \(table) SET at = 6 WHERE sequence = 4")
         let (store, found) = try scratch.open(at: 5000)
-        #expect(found.epoch == 5000 && found.state.isEmpty && found.warnings.count == 1)
+        #expect(found.epoch == 5000 && found.state.isEmpty && scratch.lost.hasSuffix("a part of the history"))
         #expect(try store.history(matching: HistoryQuery(since: 0), limit: 9).count == (table == "events" ? 3 : 4))
     }
 

@@ -55,9 +55,9 @@ private struct Log: PresentLog {
                 "CREATE TRIGGER refusal BEFORE INSERT ON event_blocks BEGIN SELECT RAISE(FAIL, 'no'); END")
             #expect(throws: StoreError.self) { try store.checkpoint() }
             try work(steps: .random(in: 0..<30, using: &random))
-            #expect(throws: StoreError.self) { try store.reopen() }
+            #expect(throws: StoreError.self) { try store.reopen(at: 1) }
             try scratch.execute("DROP TRIGGER refusal")
-            try store.reopen()
+            try store.reopen(at: 1)
             try work(steps: .random(in: 0..<5, using: &random))
             #expect(try scratch.killed().open(at: 5000).found.epoch == 5000)
             try store.resume(with: log, changes: missed.changes)

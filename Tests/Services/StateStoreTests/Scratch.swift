@@ -33,6 +33,8 @@ final class Scratch {
     }
 
     var names: [String] { ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted() }
+    /// What a person is told about damage; empty if nothing.
+    var lost: String { LossNote(in: path).problem ?? "" }
     var damaged: [String] { names.filter { $0.hasPrefix("phi.sqlite.damaged-") } }
     func size(_ suffix: String = "") throws -> Int {
         try #require(try FileManager.default.attributesOfItem(atPath: database + suffix)[.size] as? Int)

@@ -42,6 +42,8 @@ import Testing
         try add("notice of a node", [.notice(3, of: "n1")], [])
         for (name, change) in changes { try add(name, [], [change]) }
         try add("two events and two changes", [.transition(4), .notice(5)], changes.prefix(2).map(\.change))
+        try add("requested forgetting", [], [.requestedForgetting(NodeKey(rawValue: 1))])
+        try add("facts of a node", [], [.node(.shown("n1", .suspected, at: 9, labels: ["b": "ü", "a": ""]))])
         try golden.check()
     }
 
@@ -65,6 +67,10 @@ import Testing
                 key: NodeKey(rawValue: 5), identity: nil, model: "normal/1 node/2", state: [], lastArrival: .min),
         ])
         try store.store([StoredGroup(group: "g", model: "normal/1 node/2", state: [4, 5])])
+        try store.checkpointAll()
+        let facts = try NodeFacts.shown("n1", .suspected, at: 9, labels: ["b": "ü", "a": ""])
+        try store.perform { try $0.write { try FactTable($0).replaceAll(with: [facts.key: facts]) } }
+        try store.append([], [.node(.shown("n1", .trusted, at: 10)), .forgetting(NodeKey(rawValue: 1))])
         store.enqueue(.observed(until: 6))
         try store.storeNextPage()
         try store.close()

@@ -75,7 +75,8 @@ def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding
     outcome = play(build, partial(stored.observe, fixture=fixture))
     if outcome.failure:
         return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]
-    return list(broken(release.version, stored.still_due(promised, release.fixtures), outcome.facts, READ))
+    due = stored.with_labels_of_events(stored.still_due(promised, release.fixtures), release.fixtures)
+    return list(broken(release.version, due, outcome.facts, READ))
 
 
 def stopped(version: str, part: str, reason: str) -> Finding:

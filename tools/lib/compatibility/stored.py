@@ -57,6 +57,18 @@ def still_due(promised: Facts, fixtures: Path) -> Facts:
         if not thing.startswith(PAUSE) or has_pauses(fixtures / section)}
 
 
+def with_labels_of_events(promised: Facts, fixtures: Path) -> Facts:
+    """A node must have the labels of its last event. Releases up to 0.5.0 lost them when a new event log began."""
+    corrected = dict(promised)
+    for section in ("killed", "backup"):
+        if (section, "nodes") not in promised:
+            continue
+        labels = {f"{event['group']}/{event['node']}": event.get("labels", {}) for event in published(fixtures / section) if event["kind"] == "transition"}
+        for name in json.loads(promised[section, "nodes"]):
+            corrected[section, f"labels of {name}"] = json.dumps(labels[name], sort_keys=True)
+    return corrected
+
+
 def without_adaptive_deadlines(promised: Facts) -> Facts:
     """A replay applies the present model, which each release may improve. The deadlines of the baselines must stay."""
     return {(section, thing): value for (section, thing), value in promised.items() if section != "recording" or not thing.startswith("deadlines")}
@@ -88,9 +100,6 @@ def state(stage: Stage, folder: Path) -> dict[str, object]:
     for node in nodes:
         name = f"{node['group']}/{node['node']}"
         found |= {f"{field} of {name}": node[field] for field in NODE_FIELDS if field in node}
-        if folder.name == "backup":
-            # After a restore, version 0.4.0 shows no labels until it hears the node. A later version may show them.
-            del found[f"labels of {name}"]
         if pause := detector.ask("explain", node=name).get("pause"):
             days = round((time.time() + pause["seconds_left"] - written_at(folder)) / 86_400)
             found[PAUSE + name] = f"{days} days: {pause['reason']}"

@@ -113,9 +113,9 @@ struct Ballot: Sendable {
     /// A node that is back before its timeout stays trusted, and a flapping one stays suspected, without a transition.
     mutating func noteRestart(_ notice: NoticeMessage, of detector: Int, at now: Instant) {
         guard var last = newestOpinion(of: detector)?.transition, last.to == .trusted || last.to == .suspected,
-            let incarnation = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:))
+            case .restarted(let restart) = notice.meaning, let incarnation = restart.newIncarnation
         else { return }
-        (last.incarnation, last.life) = (incarnation, notice.numbers["life"].flatMap(UInt32.init(exactly:)))
+        (last.incarnation, last.life) = (incarnation, restart.life)
         (last.explanation, last.labels) = ("Heartbeats of a new start received.", notice.labels)
         // Mostly, the transition that lifts a suspicion follows at once.
         let isSuspected = last.to == .suspected

@@ -68,16 +68,18 @@ struct QuorumTally: Sendable {
             }
             ballots[subject, default: Ballot(level: subject.level)].note(opinion, of: detector)
             count(subject)
-        case .event(.notice(let notice), _) where notice.code == Notice.Code.restarted.rawValue:
+        case .event(.notice(let notice), _):
+            guard case .restarted = notice.meaning else { return receive(notice, from: detector) }
             guard let node = try? NodeIdentity(group: notice.group ?? "", name: notice.node ?? "") else {
                 // The detector only counted these, so there is nothing to vote on.
-                return emit(.restartsUnnamed, "\(name(of: detector)): \(notice.explanation)", numbers: notice.numbers)
+                return emit(
+                    .other(code: "restarts-unnamed"), "\(name(of: detector)): \(notice.explanation)",
+                    numbers: notice.numbers)
             }
             for subject in (levels?.names ?? []).map({ Subject(node: node, level: $0) }) {
                 ballots[subject]?.noteRestart(notice, of: detector, at: now.instant)
                 count(subject)
             }
-        case .event(.notice(let notice), _): receive(notice, from: detector)
         case .gap, .rolledBack:
             for index in ballots.indices { ballots.values[index].noteGap(of: detector) }
             set(Voter(), of: detector)
@@ -88,14 +90,14 @@ struct QuorumTally: Sendable {
     /// Passes on what needs no vote: a node's own labels, and what an operator does with a node on which there is no verdict.
     private mutating func receive(_ notice: NoticeMessage, from detector: Int) {
         guard let node = EventMessage.notice(notice).node else { return }
-        switch notice.code {
-        case NodeNotice.relabelledCode:
+        switch notice.meaning {
+        case .relabelled:
             for level in levels?.names ?? [] {
                 ballots[Subject(node: node, level: level)]?.noteLabels(notice.labels, at: detector)
             }
             pass(notice)
-        case NodeNotice.forgottenCode, NodeNotice.runFailedCode, Notice.Code.runSucceeded.rawValue: pass(notice)
-        case Notice.Code.paused.rawValue, Notice.Code.resumed.rawValue: if !isWatched(node) { pass(notice) }
+        case .forgotten, .runFailed, .runSucceeded: pass(notice)
+        case .paused, .resumed: if !isWatched(node) { pass(notice) }
         default: break
         }
     }
@@ -204,13 +206,6 @@ struct QuorumTally: Sendable {
 
     // MARK: Events
 
-    private enum Code: String {
-        case undecided, decided, restarted
-        case voteLost = "vote-lost"
-        case voteRegained = "vote-regained"
-        case restartsUnnamed = "restarts-unnamed"
-    }
-
     private func seconds(since: Instant) -> [String: Double] { ["seconds": (now.instant - since).nanoseconds.seconds] }
 
     private mutating func nextPlace() -> EventPosition {
@@ -222,9 +217,8 @@ struct QuorumTally: Sendable {
         var transition = motion.evidence
         // Once for a node. Every level has an opinion on every start.
         if let former = motion.formerIncarnation, subject.level == levels?.names.first {
-            emit(
-                .restarted, "\(subject.node) was started again.", about: subject.node, motion,
-                numbers: ["old_incarnation": Double(former), "new_incarnation": Double(transition.incarnation)])
+            let restart = NoticeMeaning.Restart(from: former, to: transition.incarnation, life: nil)
+            emit(.restarted(restart), "\(subject.node) was started again.", about: subject.node, motion)
         }
         guard transition.from != .trusted || transition.to != .trusted else { return }
         (transition.place, transition.explanation) = (nextPlace(), "\(motion.votes.sentence) \(transition.explanation)")
@@ -233,19 +227,20 @@ struct QuorumTally: Sendable {
 
     private mutating func emitVote(of detector: Int) {
         let count = "Detectors that vote: \(votingCount) of \(voters.count); a verdict needs \(quorum.required)."
-        let numbers = ["voting": Double(votingCount), "required": Double(quorum.required)]
-        guard let absence = voters[detector].absence else {
-            return emit(.voteRegained, "\(name(of: detector)) votes again. \(count)", numbers: numbers)
-        }
-        emit(.voteLost, "\(name(of: detector)) has no vote: \(absence.rawValue). \(count)", numbers: numbers)
+        let absence = voters[detector].absence
+        let change = absence.map { "has no vote: \($0.rawValue)" } ?? "votes again"
+        emit(
+            .votesChanged(isLost: absence != nil, voting: votingCount, required: quorum.required),
+            "\(name(of: detector)) \(change). \(count)")
     }
 
     private mutating func emit(
-        _ code: Code, _ sentence: String, about node: NodeIdentity? = nil, _ motion: Ballot.Motion? = nil,
-        numbers: [String: Double]
+        _ meaning: NoticeMeaning, _ sentence: String, about node: NodeIdentity? = nil, _ motion: Ballot.Motion? = nil,
+        numbers: [String: Double] = [:]
     ) {
-        var notice = NoticeMessage(code: code.rawValue, about: node, at: nextPlace())
-        (notice.numbers, notice.labels) = (numbers, motion?.evidence.labels ?? [:])
+        var notice = NoticeMessage(meaning, about: node, at: nextPlace())
+        notice.numbers.merge(numbers) { own, _ in own }
+        notice.labels = motion?.evidence.labels ?? [:]
         notice.explanation = sentence + (motion.map { " \($0.votes.sentence)" } ?? "")
         elements.append(.event(QuorumEvent(message: .notice(notice), votes: motion?.votes)))
     }

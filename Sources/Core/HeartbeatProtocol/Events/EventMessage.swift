@@ -360,11 +360,6 @@ public struct NoticeMessage: Hashable, Sendable {
 }
 
 extension NoticeMessage {
-    /// A notice of a reader, and not of a detector.
-    package init(code: String, about node: NodeIdentity?, at place: EventPosition) {
-        (self.code, group, self.node, self.place) = (code, node?.group, node?.name, place)
-    }
-
     /// - Parameter levels: Levels of the detector that emitted the notice.
     package init(_ notice: Notice, levels: [Level], at place: EventPosition) {
         kind = .notice
@@ -382,11 +377,11 @@ extension NoticeMessage {
             numbers = FormerName.Document.notice.addingFormerKeys(to: numbers, in: "numbers")
         }
         if let restart = notice.restart {
-            numbers["old_incarnation"] = Double(restart.oldIncarnation)
-            numbers["new_incarnation"] = Double(notice.incarnation)
+            meaning = .restarted(
+                NoticeMeaning.Restart(
+                    from: restart.oldIncarnation, to: notice.incarnation, life: restart.life,
+                    heldSeconds: restart.held?.seconds))
             numbers["silence_seconds"] = restart.silence.seconds
-            numbers["life"] = Double(restart.life)
-            numbers["held_seconds"] = restart.held?.seconds
         }
         if let shared = notice.sharedName {
             numbers["senders"] = Double(shared.senders)
@@ -405,7 +400,7 @@ extension NoticeMessage {
     package init(_ hold: HoldChange, at place: EventPosition) {
         kind = hold.phase == .omitted ? .notice : .hold
         self.place = place
-        code = hold.phase.rawValue
+        meaning = .hold(hold.phase)
         if hold.phase == .omitted { scope = hold.group ?? "all" }
         group = hold.group
         numbers = [

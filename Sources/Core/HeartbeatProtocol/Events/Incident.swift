@@ -123,7 +123,7 @@ extension EventMessage {
     /// - Parameter place: Returns the position of an event with this topic.
     package init(_ change: IncidentChange, at place: (FeedTopic) -> EventPosition) {
         var notice = NoticeMessage()
-        notice.code = change.step.code
+        notice.meaning = .incident(change.step)
         notice.group = change.incident.group
         notice.incident = change.incident
         notice.numbers = ["count": Double(change.incident.count)]

@@ -5,7 +5,7 @@ package struct NodeNotice: Hashable, Sendable {
     package enum Change: Hashable, Sendable {
         /// A node has announced other labels.
         case relabelled
-        /// An operator has forgotten a node that the detector does not watch. A subscriber may still count it as down.
+        /// An operator has forgotten a node that has no verdict. A subscriber may still count it as down.
         case forgotten
         /// An operator has paused a `DroppedNode` for this time.
         case paused(Duration, reason: String)
@@ -17,10 +17,6 @@ package struct NodeNotice: Hashable, Sendable {
         /// A ping had options that the detector cannot use. The text says why.
         case invalidJobOptions(String)
     }
-    package static let relabelledCode = "relabelled"
-    package static let forgottenCode = "forgotten"
-    package static let runFailedCode = "run-failed"
-    package static let invalidJobOptionsCode = "invalid-job-options"
 
     package let change: Change
     package let node: NodeIdentity
@@ -35,34 +31,33 @@ package struct NodeNotice: Hashable, Sendable {
 
 extension NoticeMessage {
     package init(_ notice: NodeNotice, at place: EventPosition) {
-        self.init(code: "", about: notice.node, at: place)
+        self.init(.other(code: ""), about: notice.node, at: place)
         labels = notice.labels
         switch notice.change {
         case .relabelled:
-            code = NodeNotice.relabelledCode
+            meaning = .relabelled
             explanation = "The node has other labels now."
         case .forgotten:
-            code = NodeNotice.forgottenCode
+            meaning = .forgotten
             explanation = "An operator has forgotten the node, so it no longer counts as down."
         case .paused(let time, let reason):
-            code = Notice.Code.paused.rawValue
+            meaning = .paused(seconds: time.nanoseconds.seconds)
             self.reason = reason.isEmpty ? nil : reason
-            numbers["seconds"] = time.nanoseconds.seconds
             explanation =
                 "The node is paused for \(Explanation.formatted(time.nanoseconds)). It is down, and no longer watched."
         case .resumed:
-            code = Notice.Code.resumed.rawValue
+            meaning = .resumed
             explanation = "The pause has ended. The node is still down, and no longer watched."
         case .runFailed(let reason, let output):
             self.output = output
-            code = NodeNotice.runFailedCode
+            meaning = .runFailed
             self.reason = reason
             explanation = "A run has failed. " + Explanation.of(failure: reason)
         case .runSucceeded:
-            code = Notice.Code.runSucceeded.rawValue
+            meaning = .runSucceeded
             explanation = Explanation.ofFirstSuccess
         case .invalidJobOptions(let problem):
-            code = NodeNotice.invalidJobOptionsCode
+            code = "invalid-job-options"
             explanation = "A ping of the job counts without its invalid options: \(problem)."
         }
     }
@@ -78,17 +73,23 @@ extension EventMessage {
     }
 
     /// Whether it is a notice that a subscriber needs beside the last verdicts.
-    package var amendsVerdicts: Bool { amendment != nil }
+    package var amendsVerdicts: Bool { meaning?.amendsVerdicts ?? false }
+}
 
-    /// What such a notice says: that a node has other labels, was forgotten, has failed for a new reason, or has succeeded.
-    package var amendment: NodeNotice.Change? {
-        guard case .notice(let notice) = self else { return nil }
-        switch notice.code {
-        case NodeNotice.relabelledCode: return .relabelled
-        case NodeNotice.forgottenCode: return .forgotten
-        case NodeNotice.runFailedCode: return notice.reason.map { .runFailed(reason: $0, output: notice.output) }
-        case Notice.Code.runSucceeded.rawValue: return .runSucceeded
+extension NodeNotice {
+    /// Nil unless the event amends the verdicts on a node.
+    package init?(_ event: EventMessage) {
+        guard case .notice(let notice) = event, let node = event.node else { return nil }
+        let change: Change
+        switch notice.meaning {
+        case .relabelled: change = .relabelled
+        case .forgotten: change = .forgotten
+        case .runSucceeded: change = .runSucceeded
+        case .runFailed:
+            guard let reason = notice.reason else { return nil }
+            change = .runFailed(reason: reason, output: notice.output)
         default: return nil
         }
+        self.init(change, node, labels: notice.labels)
     }
 }

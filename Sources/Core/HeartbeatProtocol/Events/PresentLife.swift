@@ -10,17 +10,17 @@ package struct PresentLife: Sendable {
     package var life: UInt32?
     package var labels: [String: String]?
 
-    /// The codes of the notices that say it.
-    package static let codes = [Notice.Code.restarted.rawValue, NodeNotice.relabelledCode]
-
     package init() {}
 
     /// Nil for any other event.
     package init?(_ event: EventMessage) {
-        guard case .notice(let notice) = event, notice.node != nil, Self.codes.contains(notice.code) else { return nil }
-        incarnation = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:))
-        life = notice.numbers["life"].flatMap(UInt32.init(exactly:))
+        guard case .notice(let notice) = event, notice.node != nil, notice.meaning.isAboutPresentLife else {
+            return nil
+        }
         labels = notice.labels
+        guard case .restarted(let restart) = notice.meaning else { return }
+        incarnation = restart.newIncarnation
+        life = restart.life
     }
 
     /// A suspicion or a goodbye stays as it is, because it is about the life that has ended.
@@ -58,10 +58,8 @@ extension NoticeMessage {
         self.init(NodeNotice(.relabelled, node, labels: present.labels), at: present.place)
         place.at = time
         guard known.incarnation != present.incarnation else { return }
-        code = Notice.Code.restarted.rawValue
-        numbers["old_incarnation"] = Double(known.incarnation)
-        numbers["new_incarnation"] = Double(present.incarnation)
-        numbers["life"] = present.life.map(Double.init)
+        meaning = .restarted(
+            NoticeMeaning.Restart(from: known.incarnation, to: present.incarnation, life: present.life))
         explanation = "\(node) was started again."
     }
 }

@@ -42,13 +42,10 @@ package enum ServiceNotice: Hashable, Sendable {
     /// A hold for one group, or for all groups, was active when the service ended.
     case holdReleased(group: String?)
 
-    /// The duration that the notice reports, or how far the clock was set.
+    /// The delay that a notice about the feed reports.
     fileprivate var time: Duration? {
         switch self {
-        case .observed(.paused(let time)), .observed(.caughtUp(let time)), .observed(.machineSuspended(let time)),
-            .observed(.clockStepped(let time)), .feedBehind(let time), .feedCaughtUp(let time):
-            time
-        case .pausedRepeatedly(_, let time): time
+        case .feedBehind(let time), .feedCaughtUp(let time): time
         default: nil
         }
     }
@@ -77,16 +74,14 @@ extension NoticeMessage {
         numbers = notice.time.map { ["seconds": $0.nanoseconds.seconds] } ?? [:]
         switch notice {
         case .started(let away):
-            code = "detector-started"
-            numbers["away_seconds"] = away?.nanoseconds.seconds
+            meaning = .detectorStarted(awaySeconds: away?.nanoseconds.seconds)
             explanation =
                 away.map { "The detector started; it was away for \(Explanation.formatted($0.nanoseconds))." }
                 ?? "The detector started."
-        case .stopped: (code, explanation) = ("detector-stopped", "The detector was stopped.")
-        case .observed(let finding): (code, explanation) = Self.describe(finding)
+        case .stopped: (meaning, explanation) = (.detectorStopped, "The detector was stopped.")
+        case .observed(let finding): (meaning, explanation) = Self.describe(finding)
         case .pausedRepeatedly(let count, let time):
-            code = "detector-paused"
-            numbers["count"] = Double(count)
+            meaning = .detectorPaused(seconds: time.nanoseconds.seconds, count: count)
             explanation =
                 "The detector was paused \(counted(count, "more time")), for \(Explanation.formatted(time.nanoseconds)) in all; "
                 + "node timeouts are extended."
@@ -116,10 +111,10 @@ extension NoticeMessage {
             explanation =
                 "Events are published without delay again, after \(Explanation.formatted(time.nanoseconds)) of delays."
         case .stateStoreLost(let reason):
-            code = "state-store-lost"
+            meaning = .stateStoreLost
             explanation = "Persistence disabled: \(reason)"
         case .stateStoreRecovered(let time):
-            code = "state-store-recovered"
+            meaning = .stateStoreRecovered
             explanation =
                 "The detector persists its state again, after \(Explanation.formatted(time.nanoseconds)) in which it could not."
         case .recordingStopped(let reason):
@@ -131,7 +126,7 @@ extension NoticeMessage {
             explanation = Self.explainTuning(of: level, for: scope, to: policy, leaving: effectivePolicy)
         case .holdReleased(let group):
             kind = .hold
-            code = HoldChange.Phase.released.rawValue
+            meaning = .hold(.released)
             explanation = Self.explainReleaseAtRestart(of: group)
         case .duplicateAgent:
             code = Notice.Code.duplicateNode.rawValue
@@ -166,35 +161,36 @@ extension NoticeMessage {
         return "Suspicions in \(scope) are no longer held: the detector restarted, and all nodes get time to reconnect."
     }
 
-    private static func describe(_ finding: SelfObservation.Finding) -> (code: String, explanation: String) {
-        let (code, explanation): (String, String)
+    private static func describe(_ finding: SelfObservation.Finding) -> (meaning: NoticeMeaning, explanation: String) {
+        let meaning: NoticeMeaning
+        let explanation: String
         switch finding {
         case .paused(let time):
-            code = "detector-paused"
+            meaning = .detectorPaused(seconds: time.nanoseconds.seconds)
             explanation =
                 "The detector was paused for \(Explanation.formatted(time.nanoseconds)); node timeouts are extended."
         case .overloaded:
-            code = "overloaded"
+            meaning = .overloaded
             explanation =
                 "Heartbeats arrive faster than the detector can process them. "
                 + "No node is suspected until it has caught up."
         case .caughtUp(let time):
-            code = "caught-up"
+            meaning = .caughtUp(seconds: time.nanoseconds.seconds)
             explanation =
                 "The detector caught up after \(Explanation.formatted(time.nanoseconds)) of overload. "
                 + "Silent nodes can be suspected again."
         case .machineSuspended(let time):
-            code = "suspended"
+            meaning = .machineSuspended(seconds: time.nanoseconds.seconds)
             explanation =
                 "The detector's machine was suspended for \(Explanation.formatted(time.nanoseconds)); "
                 + "node timeouts are extended."
         case .clockStepped(let time):
-            code = "clock-step"
+            meaning = .clockStepped(seconds: time.nanoseconds.seconds)
             let direction = time < .zero ? "back" : "forward"
             explanation =
                 "The wall clock of the detector's machine was set \(direction) by "
                 + "\(Explanation.formatted(abs(time.nanoseconds))). Verdicts do not depend on it."
         }
-        return (code, explanation)
+        return (meaning, explanation)
     }
 }

@@ -4,8 +4,7 @@ import PhiPlatform
 /// An event with its number: what the event log keeps, the state store stores and restores, and subscribers receive.
 ///
 /// The JSON is the event. `EventMessage.init(_:)` parses it. Its bytes never change, except that `PresentLife` updates the state.
-/// Incarnation, verdict, and time are copied from it, so that neither storing events nor restoring the verdicts of all
-/// nodes parses JSON.
+/// Incarnation, verdict, and time are copied from it, so that storing events parses no JSON.
 package struct StoredEvent: Hashable, Sendable {
     /// Counts from 1, without gaps.
     package var sequence: UInt64
@@ -48,7 +47,7 @@ extension StoredEvent {
         return verdicts.contains(formerVerdict)
     }
 
-    // These fields are found without parsing the JSON, because a status and a restart need them of many nodes. A quote within
+    // These fields are found without parsing the JSON, because a status and the history need them of many nodes. A quote within
     // a text is escaped, so a search finds nothing but keys. Labels have keys too, and always have texts as their values.
 
     /// The `from` of a transition; nil for other events.
@@ -57,16 +56,14 @@ extension StoredEvent {
     }
     /// The `cause` of a transition; nil without one.
     package var cause: String? { text(after: #""cause":"#) }
-    /// The `code` of a notice; nil for a transition.
-    package var code: String? { verdict == nil ? text(after: #""code":"#) : nil }
+    /// What a notice says, without its numbers; nil for a transition.
+    package var meaning: NoticeMeaning? {
+        verdict == nil ? text(after: #""code":"#).map { NoticeMeaning(code: $0) } : nil
+    }
     /// Whether it is the last event that the state keeps of its topic: a node was forgotten.
     package var endsTopic: Bool {
-        verdict.map { $0 == .forgotten } ?? (code == NodeNotice.forgottenCode)
+        verdict.map { $0 == .forgotten } ?? (meaning == .forgotten)
     }
-    /// The `threshold.seconds` of a transition; nil without them.
-    package var timeoutSeconds: Double? { json(after: #""threshold":{"#)?.number(after: #""seconds":"#) }
-    /// The `silence_seconds` of a transition.
-    package var silenceSeconds: Double? { json[...].number(after: #""silence_seconds":"#) }
 
     /// - Parameter key: One that comes before the labels.
     private func text(after key: String) -> String? {
@@ -81,19 +78,6 @@ extension StoredEvent {
 private var quote: UInt8 { UInt8(ascii: "\"") }
 
 extension ArraySlice<UInt8> {
-    /// The first value after this key that is no text; nil if it is no number.
-    fileprivate func number(after key: String) -> Double? {
-        var rest = self
-        while let value = rest.suffix(after: key) {
-            if value.first != quote {
-                let digits = value.prefix { $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: "}") }
-                return Double(String(decoding: digits, as: UTF8.self))
-            }
-            rest = value
-        }
-        return nil
-    }
-
     /// With `firstRange(of:)`, a page of history took half a second. Swift does not see glibc's `memmem`.
     package func suffix(after text: String) -> ArraySlice<UInt8>? {
         var text = text

@@ -5,11 +5,9 @@ import PhiTuning
 
 /// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.
 ///
-/// Give it the stored events in their order, then `restore` the state, and then give it each new event. Times are Unix nanoseconds.
+/// Tell it since when the stored nodes are watched, give it the stored events in their order, and `restore` the nodes' verdicts.
+/// Then give it each new event. Times are Unix nanoseconds.
 package struct AvailabilityBook: Sendable {
-    /// A run that begins a new log hears most of its nodes again within this time.
-    private static let restorationTime: Int64 = 60_000_000_000
-
     let levels: [String]
     private let maxAge: Int64
     private let maxChanges: Int
@@ -23,7 +21,8 @@ package struct AvailabilityBook: Sendable {
     private var missing = MissingEvents()
     /// When the log before the present one ended, until the start of the detector is known.
     private var endOfEarlierLog: Int64?
-    private var hasEarlierLog = false
+    /// Since when each level watches the stored nodes. The history omits first heartbeats, so it may have no event of a healthy node.
+    private var watchedSince: [NodeIdentity: [Int64?]] = [:]
     private var eventsSinceTrim = 0
     package private(set) var incidents = PastIncidents()
     /// Those of the first level, for tuning.
@@ -113,18 +112,27 @@ package struct AvailabilityBook: Sendable {
         to timeline: inout NodeTimeline
     ) {
         let (from, to) = (NodeTimeline.Condition(transition.from), NodeTimeline.Condition(transition.to))
+        beginWatching(transition.node, at: level, as: from, before: event.at, in: &timeline)
         let last = timeline.last(at: level)
         if from != .unwatched, from != last?.condition, let time = missing.time(before: transition) {
             timeline.set(from, level: level, at: min(max(time, last?.at ?? .min), event.at))
         }
         guard !transition.dropsNode else { return }
         if transition.held > 0 { timeline.beginHeldOutage(of: transition.held, before: event.at, level: level) }
-        // A node that was only ever trusted has no event in the history of an earlier log.
-        let isOfEarlierLog =
-            last == nil && from == .unwatched && to == .trusted && hasEarlierLog
-            && event.at.subtractingSaturated(Self.restorationTime) / 1_000_000 < Int64(clamping: event.epoch)
-        let start = Int64(transition.incarnation) * 1_000_000_000
-        timeline.set(to, level: level, at: isOfEarlierLog && start > 0 ? min(start, event.at) : event.at)
+        timeline.set(to, level: level, at: event.at)
+    }
+
+    /// Adds the time from a node's first verdict to its first known event, in which its condition was the same.
+    ///
+    /// - Parameter condition: What that event says of the time before it. If it says nothing, the node was trusted, because the history
+    ///   omits nothing else.
+    private func beginWatching(
+        _ node: NodeIdentity, at level: UInt8, as condition: NodeTimeline.Condition = .trusted, before time: Int64,
+        in timeline: inout NodeTimeline
+    ) {
+        guard let since = watchedSince[node]?[Int(level)], since < time else { return }
+        if let last = timeline.last(at: level), last.condition != .unwatched || last.at > since { return }
+        timeline.set(condition == .unwatched ? .trusted : condition, level: level, at: since)
     }
 
     /// A node has restarted during a hold, so its silence was an outage.
@@ -133,9 +141,12 @@ package struct AvailabilityBook: Sendable {
     ) {
         // The history does not have the first heartbeats of a node that was always trusted.
         let start = min(max(horizon, Int64(incarnation) * 1_000_000_000), time.subtractingSaturated(length))
-        for level in levels.indices.map(UInt8.init(clamping:)) where nodes[node]?.last(at: level) == nil {
-            nodes[node, default: NodeTimeline()].set(.trusted, level: level, at: start)
+        var timeline = nodes[node] ?? NodeTimeline()
+        for level in levels.indices.map(UInt8.init(clamping:)) {
+            beginWatching(node, at: level, before: time, in: &timeline)
+            if timeline.last(at: level) == nil { timeline.set(.trusted, level: level, at: start) }
         }
+        nodes[node] = timeline
         nodes[node]?.beginHeldOutage(of: length, before: time, level: 0)
         nodes[node]?.set(.trusted, level: 0, at: time)
     }
@@ -149,11 +160,11 @@ package struct AvailabilityBook: Sendable {
     /// A new log repeats the verdicts of the nodes that are still watched. Others must not stay trusted, and are not back either.
     private mutating func beginLog(at time: Int64, after end: Int64) {
         endOfEarlierLog = end
-        hasEarlierLog = true
         self.end(.stopped, at: time)
         suspicions.closeAll(at: end)
         for index in nodes.values.indices {
-            for level in levels.indices.map(UInt8.init(clamping:)) {
+            let since = watchedSince[nodes.keys[index]]
+            for level in levels.indices.map(UInt8.init(clamping:)) where since?[Int(level)] ?? .max > time {
                 if nodes.values[index].last(at: level)?.condition == .suspected {
                     nodes.values[index].droppedAt = nodes.values[index].droppedAt ?? time
                 } else {
@@ -189,17 +200,26 @@ package struct AvailabilityBook: Sendable {
 
     // MARK: The state of an earlier run
 
-    /// Adds the last transition of a node, which the history may lack.
-    package mutating func restore(last event: AvailabilityEvent) {
-        guard case .transition(let transition) = event.content, let level = index(ofLevel: transition.level) else {
-            return
+    /// Call it before the stored events.
+    package mutating func note(_ node: NodeIdentity, watchedAt level: String, since time: Int64) {
+        guard let level = index(ofLevel: level) else { return }
+        watchedSince[node, default: Array(repeating: nil, count: levels.count)][Int(level)] = time
+    }
+
+    /// Adds the present verdict of a node at one level, whose event the history may lack.
+    package mutating func restore(_ verdict: NodeVerdict, at level: String, isJob: Bool) {
+        guard let level = index(ofLevel: level), level == 0 || !isJob else { return }
+        let since = verdict.since.unixNanoseconds
+        var timeline = exchange(&nodes[verdict.node, default: NodeTimeline()], with: NodeTimeline())
+        for index in isJob ? 0..<UInt8(clamping: levels.count) : level..<level + 1 {
+            beginWatching(verdict.node, at: index, before: since, in: &timeline)
+            let condition = NodeTimeline.Condition(verdict.verdict)
+            if timeline.last(at: index)?.condition != condition { timeline.set(condition, level: index, at: since) }
         }
-        if nodes[transition.node]?.last(at: level)?.condition != NodeTimeline.Condition(transition.to) {
-            apply(transition, of: event)
-        } else {
-            nodes[transition.node]?.droppedAt = nil
-            if let labels = event.labels { nodes[transition.node]?.labels = labels }
-        }
+        timeline.isJob = isJob
+        timeline.droppedAt = nil
+        timeline.labels = verdict.labels
+        nodes[verdict.node] = timeline
     }
 
     /// Adds a pause, unless its beginning is known: it is older than all events then.
@@ -209,7 +229,10 @@ package struct AvailabilityBook: Sendable {
     }
 
     /// Frees what only stored events need.
-    package mutating func endRestoration() { missing.removeAll() }
+    package mutating func endRestoration() {
+        missing.removeAll()
+        watchedSince = [:]
+    }
 
     // MARK: Bounds
 

@@ -65,11 +65,8 @@ package struct AvailabilityEvent: Hashable, Sendable {
 
     /// Reads an event of the state store. A month may have a million, so routine ones are not parsed in full.
     ///
-    /// - Parameter labels: Gives the present labels of a node.
     /// - Returns: Nil if it is no event.
-    package init?(
-        json: [UInt8], topic: FeedTopic, at: Int64, labels: (NodeIdentity) -> [String: String]? = { _ in nil }
-    ) {
+    package init?(json: [UInt8], topic: FeedTopic, at: Int64) {
         let fields = EventFields(json: json)
         guard let epoch = fields.number(first: "epoch"), let sequence = fields.number(last: "sequence") else {
             return nil
@@ -83,35 +80,22 @@ package struct AvailabilityEvent: Hashable, Sendable {
                 transition.to == .forgotten || transition.to == .suspected || transition.from == .suspected
             let message = needsDetails ? Self.message(json) : nil
             content = if case .transition(let whole)? = message { Content(whole) } else { .transition(transition) }
-            self.labels = transition.to == .forgotten ? message?.labels : labels(node)
+            labels = transition.to == .forgotten ? message?.labels : nil
             return
         }
-        let code = fields.text(first: "code") ?? ""
-        if code == Notice.Code.restarted.rawValue, let node, fields.initial(first: "held_seconds") == nil {
+        switch (NoticeMeaning(code: fields.text(first: "code") ?? ""), node) {
+        case (.restarted, let node?) where fields.initial(first: "held_seconds") == nil:
             content = .restarted(node, oldIncarnation: UInt32(clamping: fields.number(last: "old_incarnation") ?? 0))
-        } else if code == Code.incidentClosed.rawValue {
-            content = .incidentClosed(json)
-        } else if Code(rawValue: code) != nil, case .notice(let notice)? = Self.message(json) {
-            content = Content(notice, json: json)
-        } else {
-            content = .other
+        case (.incident(.closed), _): content = .incidentClosed(json)
+        case (.incident, _), (.other, _): content = .other
+        default:
+            content = if case .notice(let notice)? = Self.message(json) { Content(notice, json: json) } else { .other }
         }
     }
 
     private static func message(_ json: [UInt8]) -> EventMessage? {
         try? EventMessage(json: json)
     }
-}
-
-/// The codes of the notices that matter.
-private enum Code: String {
-    case restarted, forgotten, paused, resumed, suspended, overloaded, begins, released, expired
-    case started = "detector-started"
-    case stopped = "detector-stopped"
-    case detectorPaused = "detector-paused"
-    case caughtUp = "caught-up"
-    case clockStep = "clock-step"
-    case incidentClosed = "incident-closed"
 }
 
 extension AvailabilityEvent.Content {
@@ -129,29 +113,27 @@ extension AvailabilityEvent.Content {
     }
 
     fileprivate init(_ notice: NoticeMessage, json: [UInt8]) {
-        func time(_ name: String) -> Int64? { notice.numbers[name].map { Int64(saturating: ($0 * 1e9).rounded()) } }
-        let (node, length) = (NodeIdentity(notice.group, notice.node), time("seconds") ?? 0)
+        func time(_ seconds: Double) -> Int64 { Int64(saturating: (seconds * 1e9).rounded()) }
         let hold = AvailabilityEvent.Blindness.hold(notice.group.map(GroupName.init))
-        let oldIncarnation = UInt32(clamping: Int64(saturating: notice.numbers["old_incarnation"] ?? 0))
         self =
-            switch Code(rawValue: notice.code) {
-            case .restarted:
-                node.map { .restarted($0, oldIncarnation: oldIncarnation, held: time("held_seconds") ?? 0) } ?? .other
-            case .forgotten: node.map { .forgotten($0) } ?? .other
-            case .paused: node.map { .paused($0, for: time("seconds") ?? .max) } ?? .other
-            case .resumed: node.map { .resumed($0) } ?? .other
-            case .started: .started(away: time("away_seconds"))
-            case .stopped: .blind(.stopped)
+            switch (notice.meaning, NodeIdentity(notice.group, notice.node)) {
+            case (.restarted(let restart), let node?):
+                .restarted(node, oldIncarnation: restart.oldIncarnation ?? 0, held: time(restart.heldSeconds ?? 0))
+            case (.forgotten, let node?): .forgotten(node)
+            case (.paused(let seconds), let node?): .paused(node, for: seconds.map(time) ?? .max)
+            case (.resumed, let node?): .resumed(node)
+            case (.detectorStarted(let seconds), _): .started(away: seconds.map(time))
+            case (.detectorStopped, _): .blind(.stopped)
             // The sum of a minute's further pauses does not say when they were.
-            case .detectorPaused: notice.numbers["count"] == nil ? .absent(for: length) : .other
-            case .suspended: .absent(for: length)
-            case .overloaded: .blind(.overloaded)
-            case .caughtUp: .sighted(.overloaded)
-            case .begins: .blind(hold)
-            case .released, .expired: .sighted(hold)
-            case .clockStep: .clockSet(by: length)
-            case .incidentClosed: .incidentClosed(json)
-            case nil: .other
+            case (.detectorPaused(let seconds, count: nil), _), (.machineSuspended(let seconds), _):
+                .absent(for: time(seconds))
+            case (.overloaded, _): .blind(.overloaded)
+            case (.caughtUp, _): .sighted(.overloaded)
+            case (.hold(.begins), _): .blind(hold)
+            case (.hold(.released), _), (.hold(.expired), _): .sighted(hold)
+            case (.clockStepped(let seconds), _): .clockSet(by: time(seconds))
+            case (.incident(.closed), _): .incidentClosed(json)
+            default: .other
             }
     }
 }

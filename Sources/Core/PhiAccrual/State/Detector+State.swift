@@ -50,7 +50,7 @@ extension Detector {
     @discardableResult
     package mutating func restore(
         _ identity: NodeIdentity, key: NodeKey, bytes: [UInt8]?, version: String = Model.persistedVersion,
-        verdicts: [Verdict?], last: Verdict? = nil, incarnation: UInt32,
+        verdicts: [Verdict?], logged: [Verdict?]? = nil, last: Verdict? = nil, incarnation: UInt32,
         life: (number: UInt32, restarts: UInt32) = (0, 0), lastHeard: Instant? = nil, persistedArrival: Instant? = nil,
         observedUntil: Instant? = nil, isExpected: Bool = false, soonest: Instant, latest: Instant,
         timeouts: @autoclosure () -> [Int64?] = [],
@@ -60,7 +60,8 @@ extension Detector {
             return true
         }
         let node = Restoration<Model>(
-            slot: slot, verdicts: verdicts, last: last, incarnation: incarnation, life: life, lastHeard: lastHeard,
+            slot: slot, verdicts: verdicts, logged: logged ?? verdicts, last: last, incarnation: incarnation,
+            life: life, lastHeard: lastHeard,
             persistedArrival: persistedArrival, observedUntil: min(now, observedUntil ?? .earliest),
             isExpected: isExpected, soonest: soonest, latest: latest, now: now,
             learner: learner)

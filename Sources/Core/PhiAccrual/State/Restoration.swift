@@ -2,12 +2,14 @@ import PhiBinaryCoding
 
 /// Restores one node from what an earlier run has published and persisted.
 ///
-/// The verdicts come from the events, because subscribers have seen those. The learned state may be older, or be missing. The time
+/// The verdicts are those that subscribers have seen last. The learned state may be older, or be missing. The time
 /// between the runs is not silence: the node has the time that it had left from `soonest` on, and its present silence is not learned.
 struct Restoration<Model: ArrivalModel> {
     let slot: Int
     /// The last published verdict of each level; nil for a level without one.
     let verdicts: [Verdict?]
+    /// Those of them that the present event log has. The others are emitted again.
+    let logged: [Verdict?]
     /// The last published verdict at any level, including levels that no longer exist; nil if it is among `verdicts`.
     let last: Verdict?
     /// The incarnation of these verdicts.
@@ -126,9 +128,8 @@ struct Restoration<Model: ArrivalModel> {
             node.sequence = 0
         }
         var known = Array(verdicts.prefix(nodes.levelCount))
-        // A new event log has no verdicts. Most nodes get theirs within seconds. But the next run of a job may be weeks away, and a
-        // node that has said goodbye would be suspected.
-        if let state = stored?.state, node.isJob || state.phase == .left, last == nil, known.allSatisfy({ $0 == nil }) {
+        // If the published verdicts are lost, those of the learned state are the newest.
+        if let state = stored?.state, last == nil, known.allSatisfy({ $0 == nil }) {
             known = (0..<nodes.levelCount).map(state.verdict(atLevel:))
         }
         node.state = Self.state(
@@ -186,7 +187,7 @@ struct Restoration<Model: ArrivalModel> {
         in nodes: inout NodeTable<Model>, clocks: SilenceClocks, into events: inout [Event]
     ) {
         for level in 0..<nodes.levelCount {
-            let published = (level < verdicts.count ? verdicts[level] : nil) ?? .new
+            let published = (level < logged.count ? logged[level] : nil) ?? .new
             let verdict = nodes[slot].state.verdict(atLevel: level)
             guard published != verdict else { continue }
             var change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)

@@ -58,10 +58,13 @@ struct RequestOptions: ParsableArguments {
                 )
             }
             if json {
-                let answer: JSONValue = try client.request(request, within: within)
-                Console.print(try amend(WireJSON.encode(answer)))
+                let reply: Acknowledged<JSONValue> = try client.request(request, within: within)
+                Console.print(try amend(WireJSON.encode(reply.answer)))
+                reply.warnUnlessPersisted()
             } else {
-                for line in lines(try client.request(request, within: within)) { Console.print(line) }
+                let reply: Acknowledged<Answer> = try client.request(request, within: within)
+                for line in lines(reply.answer) { Console.print(line) }
+                reply.warnUnlessPersisted()
             }
         } catch let error as ControlError where [.noMatch, .unknownNode].contains(error.code) {
             throw failure(error.message)
@@ -72,6 +75,28 @@ struct RequestOptions: ParsableArguments {
     func failure(_ message: String) -> ExitCode {
         Console.error(message)
         return ExitCode(1)
+    }
+}
+
+/// An answer, and whether the detector has saved the effect of its request.
+private struct Acknowledged<Answer: Codable & Sendable>: Codable, Sendable {
+    private enum CodingKeys: CodingKey { case persisted }
+
+    let answer: Answer
+    private let isPersisted: Bool
+
+    init(from decoder: any Decoder) throws {
+        answer = try Answer(from: decoder)
+        isPersisted = (try? decoder.container(keyedBy: CodingKeys.self).decode(Bool.self, forKey: .persisted)) ?? true
+    }
+
+    func encode(to encoder: any Encoder) throws { try answer.encode(to: encoder) }
+
+    func warnUnlessPersisted() {
+        guard !isPersisted else { return }
+        Console.warn(
+            "the change is in effect, but not saved: a restart undoes it until the state store works again ('phi status' says why)"
+        )
     }
 }
 

@@ -82,7 +82,7 @@ extension [ClusterEvent] {
         var state: [ClusterEvent] = []
         for var event in reversed() {
             guard let node = event.message.node else { continue }
-            let isOutdated = event.message.amendment == .relabelled && later[node] != nil
+            let isOutdated = event.message.meaning == .relabelled && later[node] != nil
             for life in (later[node] ?? []).reversed() { event.message = life.updating(event.message) }
             if let life = PresentLife(event.message) { later[node, default: []].append(life) }
             if event.message.kind == .transition, later[node] == nil { later[node] = [] }
@@ -120,10 +120,8 @@ struct EventWriter {
     mutating func restart(
         of node: NodeIdentity, from old: UInt32, to record: NodeRecord, labels: [String: String], _ votes: Votes
     ) -> [UInt8] {
-        var notice = NoticeMessage(code: Notice.Code.restarted.rawValue, about: node, at: nextPlace())
-        notice.numbers = [
-            "old_incarnation": Double(old), "new_incarnation": Double(record.incarnation), "life": Double(record.life),
-        ]
+        let restart = NoticeMeaning.Restart(from: old, to: record.incarnation, life: record.life)
+        var notice = NoticeMessage(.restarted(restart), about: node, at: nextPlace())
         (notice.labels, notice.explanation) = (labels, "\(node) was started again. \(votes.sentence)")
         return ClusterEvent(message: .notice(notice), opinions: votes).json
     }
@@ -137,7 +135,7 @@ struct EventWriter {
 
     mutating func hold(_ scope: GroupName, begins: Bool, holding: Int, of detectors: Int) -> [UInt8] {
         let phase: HoldChange.Phase = begins ? .begins : .released
-        var notice = NoticeMessage(code: phase.rawValue, about: nil, at: nextPlace())
+        var notice = NoticeMessage(.hold(phase), about: nil, at: nextPlace())
         notice.kind = .hold
         notice.group = scope.heldGroup
         notice.numbers = ["holding": Double(holding), "detectors": Double(detectors)]

@@ -85,9 +85,9 @@ struct ClusterMember: Sendable {
 
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
         guard let node = event.node else { return }
-        if let change = event.amendment {
-            if change == .relabelled { table[own: node]?.labels = event.labels }
-            return notices.append(NodeNotice(change, node, labels: event.labels))
+        if let notice = NodeNotice(event) {
+            if notice.change == .relabelled { table[own: node]?.labels = event.labels }
+            return notices.append(notice)
         }
         guard isWatched(node) else { return }
         switch event {
@@ -101,8 +101,8 @@ struct ClusterMember: Sendable {
             // It may know a job only through etcd.
             if [.learning, .trusted].contains(transition.to), !transition.isJob { hearing.noteHeartbeat() }
         case .notice(let notice):
-            if notice.code == Notice.Code.paused.rawValue, let now { pauses.insert(node, at: now) }
-            guard notice.code == Notice.Code.restarted.rawValue else { return }
+            if case .paused = notice.meaning, let now { pauses.insert(node, at: now) }
+            guard case .restarted = notice.meaning else { return }
             table[own: node]?.apply(restart: notice)
         }
         table[own: node]?.heardAtRevision = view.revision

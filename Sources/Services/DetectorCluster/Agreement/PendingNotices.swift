@@ -21,9 +21,8 @@ struct PendingNotices: Sendable {
 
     /// - Parameter now: Nil if the event is a part of the state, and may be old.
     mutating func note(common event: EventMessage, at now: Instant?) {
-        guard let change = event.amendment, let node = event.node else { return }
-        let essence = NodeNotice(change, node, labels: event.labels).essence
-        if let index = pending.firstIndex(where: { $0.node == node && $0.essence == essence }) {
+        guard let essence = NodeNotice(event)?.essence else { return }
+        if let index = pending.firstIndex(where: { $0.node == essence.node && $0.essence == essence }) {
             pending.remove(at: index)
         } else if let now, foreign.count < Self.maxCount {
             foreign[essence, default: []].append(now)

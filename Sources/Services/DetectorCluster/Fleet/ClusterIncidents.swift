@@ -77,7 +77,7 @@ struct ClusterIncidents: Sendable {
     }
 
     private mutating func keep(_ event: EventMessage) {
-        if event.amendment == .relabelled, let node = event.node { return labels[node] = event.labels }
+        if event.meaning == .relabelled, let node = event.node { return labels[node] = event.labels }
         if event.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {
             amendments.append(event)
         }

@@ -129,7 +129,7 @@ struct FleetTable: Sendable {
         if event.kind == .hold { lastCommonHold = event.place.at }
         guard case .transition(let change) = event else {
             show(notice: event)
-            guard event.amendment == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted
+            guard event.meaning == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted
             else { return }
             for subject in levels.indices.map({ Subject(node: node, level: $0) }) {
                 setCommon(Ruling(), of: subject)

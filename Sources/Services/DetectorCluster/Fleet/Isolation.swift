@@ -28,8 +28,10 @@ struct Isolation: Sendable {
 
     /// A restart after a hold makes the held time an outage. But a detector that was cut off does not know when the node went down.
     func withoutUnobservedTime(_ event: EventMessage, at now: Instant) -> EventMessage {
-        guard case .notice(var notice) = event, awaitsNodes(at: now) else { return event }
-        notice.numbers["held_seconds"] = nil
+        guard case .notice(var notice) = event, case .restarted(var restart) = notice.meaning, awaitsNodes(at: now)
+        else { return event }
+        restart.heldSeconds = nil
+        notice.meaning = .restarted(restart)
         return .notice(notice)
     }
 

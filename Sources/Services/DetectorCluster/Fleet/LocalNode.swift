@@ -71,7 +71,7 @@ struct LocalNode: Sendable {
 
     /// A node that is back before its timeout stays trusted, without a transition.
     mutating func apply(restart notice: NoticeMessage) {
-        guard let new = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:)) else { return }
-        (incarnation, life, labels) = (new, notice.numbers["life"].flatMap(UInt32.init(exactly:)), notice.labels)
+        guard case .restarted(let restart) = notice.meaning, let new = restart.newIncarnation else { return }
+        (incarnation, life, labels) = (new, restart.life, notice.labels)
     }
 }

@@ -38,7 +38,7 @@ struct ClusterSharing: Sendable {
             records.noteCaughtUp()
             // The end of such a pause will be shared, so its beginning must be too.
             for case (_, .notice(var notice)) in exchange(&earlyPauses, with: [:]).sortedByName()
-            where notice.code == Notice.Code.paused.rawValue {
+            where notice.meaning != .resumed {
                 notice.place.at = time
                 history.append(.notice(notice), of: member)
             }

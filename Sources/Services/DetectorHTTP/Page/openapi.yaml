@@ -583,6 +583,7 @@ components:
               nodes: {type: integer}
               until: {$ref: "#/components/schemas/Time"}
               was_paused: {type: boolean}
+              persisted: {type: boolean, description: Present and false while the state store does not work}
   schemas:
     PolicyCosts:
       type: object

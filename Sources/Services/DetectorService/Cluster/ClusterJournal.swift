@@ -23,10 +23,6 @@ package enum JournalInput: Sendable {
 ///
 /// It has a state store of its own, because the detector's feed must go on to mean the detector's own verdicts.
 struct ClusterJournal {
-    /// These say that one detector could not judge, while the cluster could.
-    private static let omittedCodes: Set = [
-        "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up", "clock-step",
-    ]
     private static let maxHeldNotices = 10_000
 
     private(set) var log: EventLog
@@ -37,6 +33,7 @@ struct ClusterJournal {
     /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
     private var held: [NoticeMessage]? = []
     private var unstored: [PackedEvent] = []
+    private var unstoredChanges: [StoreChange] = []
     private var pauses = LoggedPauses()
     private var isPastComplete = true
     /// The time of the first past event of this run.
@@ -62,7 +59,10 @@ struct ClusterJournal {
         }
     }
 
-    init(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ links: ServiceLinks) throws {
+    /// - Returns: The journal, and what availability must read of its earlier runs.
+    static func open(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ links: ServiceLinks) throws -> (
+        journal: ClusterJournal, past: EarlierEvents
+    ) {
         var own = configuration
         own.state = configuration.state.map { "\($0)/cluster" }
         let recovered = try RecoveredState(of: own, clocks: links.clocks, logger: links.logger)
@@ -74,7 +74,8 @@ struct ClusterJournal {
             time = start
         }
         let since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
-        self.init(log: try recovered.restoringLog(of: own)(), store: recovered.store, since: since)
+        let log = try recovered.restoringLog(of: own)()
+        return (ClusterJournal(log: log, store: recovered.store, since: since), recovered.earlierEvents(in: log))
     }
 
     mutating func apply(_ input: JournalInput, to availability: AvailabilityLink, time: Timestamp) {
@@ -151,9 +152,13 @@ struct ClusterJournal {
     }
 
     mutating func add(own event: EventMessage, to availability: AvailabilityLink) {
-        guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold,
-            !Self.omittedCodes.contains(notice.code)
+        guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold
         else { return }
+        switch notice.meaning {
+        // These say that one detector could not judge, while the cluster could.
+        case .detectorStopped, .detectorPaused, .machineSuspended, .overloaded, .caughtUp, .clockStepped: return
+        default: break
+        }
         if let id = event.closedIncident?.id, missedEnds.remove(id) != nil { return }
         guard held?.count ?? .max < Self.maxHeldNotices else { return append(event, to: availability) }
         held?.append(notice)
@@ -162,7 +167,7 @@ struct ClusterJournal {
     /// Of a detector's downtime, only that part is unknown in which no other detector listened.
     /// - Returns: Nil for the start of a detector whose cluster has listened all the time.
     private func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage? {
-        guard let away = notice.numbers["away_seconds"], listeningSince < notice.place.at else { return notice }
+        guard case .detectorStarted(let away?) = notice.meaning, listeningSince < notice.place.at else { return notice }
         // The time before the journal began is known only from the detector's own log.
         if let since, notice.place.at.unixNanoseconds.subtractingSaturated(since.unixNanoseconds).seconds < away {
             return notice
@@ -171,7 +176,7 @@ struct ClusterJournal {
         let unknown =
             away - notice.place.at.unixNanoseconds.subtractingSaturated(listeningSince.unixNanoseconds).seconds
         guard unknown > 0 else { return nil }
-        notice.numbers["away_seconds"] = unknown
+        notice.meaning = .detectorStarted(awaySeconds: unknown)
         notice.place.at = listeningSince
         return notice
     }
@@ -179,7 +184,9 @@ struct ClusterJournal {
     private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
         guard pauses.admits(event) else { return }
         // A detector that was away passes on labels that the cluster has already.
-        if event.amendment == .relabelled, !event.labels.isEmpty, event.node.map(log.labels) == event.labels { return }
+        if event.meaning == .relabelled, !event.labels.isEmpty, event.node.map({ log.labels[$0] }) == event.labels {
+            return
+        }
         var event = event
         if case .transition(var change) = event {
             let last = log.lastTransition(on: event.topic)?.verdict
@@ -189,14 +196,16 @@ struct ClusterJournal {
         }
         event.place = log.nextPlace(on: event.topic, at: max(event.place.at, since ?? event.place.at))
         let stored = StoredEvent(event)
+        if store != nil, let change = log.change(by: event) { unstoredChanges.append(change) }
         unstored.append(log.append(stored, of: event))
         availability.add(AvailabilityEvent(event, json: stored.json))
         if unstored.count >= 256 { persist() }
     }
 
     mutating func persist() {
-        if !unstored.isEmpty { store?.append(unstored, with: []) }
+        if !unstored.isEmpty { store?.append(unstored, with: unstoredChanges) }
         unstored = []
+        unstoredChanges = []
     }
 
     /// - Parameter isTimeUp: True once a second.

@@ -8,7 +8,7 @@ struct LoggedPauses: Sendable {
     private struct Entry {
         let at: Int64
         /// Nil after the pause was ended.
-        let end: Int64?
+        var end: Int64?
     }
     /// The detectors' notices about one pause give ends that differ by less.
     private static let tolerance: Int64 = 1_000_000_000  // ns
@@ -21,9 +21,10 @@ struct LoggedPauses: Sendable {
         if case .transition(let change) = event, change.to == .forgotten, let node = event.node { nodes[node] = nil }
         guard case .notice(let notice) = event, event.isAboutPause, let node = event.node else { return true }
         let time = notice.place.at.unixNanoseconds
-        let length = Int64(saturating: (notice.numbers["seconds"] ?? 0) * 1e9)
-        let entry = Entry(
-            at: time, end: notice.code == Notice.Code.paused.rawValue ? time.addingSaturated(length) : nil)
+        var entry = Entry(at: time, end: nil)
+        if case .paused(let seconds) = notice.meaning {
+            entry.end = time.addingSaturated(Int64(saturating: (seconds ?? 0) * 1e9))
+        }
         if let last = nodes[node] {
             let shift = (entry.end ?? 0).subtractingSaturated(last.end ?? 0)
             guard time >= last.at, shift.magnitude > Self.tolerance else { return false }
@@ -36,20 +37,17 @@ struct LoggedPauses: Sendable {
 extension EventMessage {
     /// Whether the feed of a cluster has events of its kind.
     package var isPassedOnByCluster: Bool {
-        guard case .notice(let notice) = self else { return true }
-        return notice.code == Notice.Code.restarted.rawValue || amendsVerdicts
+        meaning.map { $0.isAboutPresentLife || $0.amendsVerdicts } ?? true
     }
 
     /// Whether it says that the pause of a node begins, changes, or ends.
-    package var isAboutPause: Bool {
-        guard case .notice(let notice) = self else { return false }
-        return notice.code == Notice.Code.paused.rawValue || notice.code == Notice.Code.resumed.rawValue
-    }
+    package var isAboutPause: Bool { meaning?.isAboutPause ?? false }
 
     /// Whether it is a notice that a detector of a cluster misses if it is away: about a pause, an incident, or a downtime.
     package var isForOtherHistories: Bool {
         guard case .notice(let notice) = self else { return false }
-        return isAboutPause || notice.incident?.isAboutOneDetector == false || notice.code == "detector-started"
+        if case .detectorStarted = notice.meaning { return true }
+        return isAboutPause || notice.incident?.isAboutOneDetector == false
     }
 
     /// Whether it is about a pause that an operator has begun or ended. Windows come from the configuration instead.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiStateStore
 
-/// Finds what events change in the state store, besides its log.
+/// Finds what events change of the stored lives and pauses. Their published form lacks some of that.
 struct EventChanges {
     /// The highest life of a forgotten node that is stored.
     private var formerLife: UInt32 = 0
@@ -10,10 +10,9 @@ struct EventChanges {
     mutating func changes(after event: Event, in clocks: ServiceClocks) -> [StoreChange] {
         switch event {
         case .transition(let transition) where transition.to == .forgotten:
-            let forgetting = StoreChange.forgetting(NodeKey(of: transition.node))
-            guard transition.life > formerLife else { return [forgetting] }
+            guard transition.life > formerLife else { return [] }
             formerLife = transition.life
-            return [forgetting, .formerLife(formerLife)]
+            return [.formerLife(formerLife)]
         case .transition(let transition) where transition.from == .new && transition.life > 1:
             // It was started again before its name was known, or begins above a forgotten node.
             return [

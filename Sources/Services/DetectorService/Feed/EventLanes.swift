@@ -114,11 +114,15 @@ struct EventLanes {
     }
 
     mutating func append(_ input: EventPublisherInput.Numbered) {
-        guard case .notice(.node(let notice), _) = input, notice.change == .relabelled else {
-            return others.append(.input(input))
+        let node: NodeIdentity
+        switch input {
+        case .notice(.node(let notice), _) where notice.change == .relabelled || notice.change == .forgotten:
+            node = notice.node
+        case .unpublished(let identity, _): node = identity
+        default: return others.append(.input(input))
         }
-        // If later verdicts of the node overtook this notice, subscribers would end with its older labels.
-        moveToVerdicts(upTo: lastFirstVerdicts.removeValue(forKey: notice.node))
+        // If later verdicts of the node overtook this, subscribers and the state store would end with older facts.
+        moveToVerdicts(upTo: lastFirstVerdicts.removeValue(forKey: node))
         verdicts.append(.input(input))
     }
 

@@ -27,6 +27,8 @@ struct EventLog: Sendable {
     /// Memory of all events in bytes, if none shares its shape. Those in both views count twice.
     private(set) var storedBytes = 0
     private var latest: [PackedTopic: UInt64] = [:]
+    /// Those that the last event of each node has shown.
+    private(set) var labels = NodeLabels()
 
     init(epoch: UInt64, capacity: Int) { (self.epoch, self.capacity) = (epoch, max(1, capacity)) }
 
@@ -40,7 +42,8 @@ struct EventLog: Sendable {
         for event in recent { if let level = event.names.level { lastOfLevel[level] = event.sequence } }
         storedBytes = recent.reduce(0) { $0 + $1.memory }
         latest.reserveCapacity(found.lastEvents.count)
-        for event in found.lastEvents {
+        labels = NodeLabels(of: found.nodes.values)
+        for event in found.presentState {
             guard let level = event.names.level, let verdict = event.verdict else {
                 latest[event.topic] = event.sequence
                 continue
@@ -80,12 +83,16 @@ struct EventLog: Sendable {
         let before = latest.removeValue(forKey: topic)
         latest[topic] = lastSequence
         guard case .transition(let transition) = message else {
-            if case .notice(let notice) = message, notice.code == NodeNotice.forgottenCode { latest[topic] = nil }
-            if let life = PresentLife(message), let node = message.node { updateState(of: node, with: life) }
+            if message.meaning == .forgotten { latest[topic] = nil }
+            if let life = PresentLife(message), let node = message.node {
+                labels[node] = message.labels
+                updateState(of: node, with: life)
+            }
             return event
         }
         lastOfLevel[transition.level] = lastSequence
         count(transition)
+        if let node = message.node { labels[node] = transition.to == .forgotten ? [:] : transition.labels }
         if let before, let place = state.place(before) {
             storedBytes -= state[place].memory
             state[place].drop()
@@ -120,10 +127,17 @@ struct EventLog: Sendable {
         }
     }
 
-    /// The labels of a node that is up at some level; empty for any other node.
-    func labels(of node: NodeIdentity) -> [String: String] {
-        let place = placesInState(of: node).filter { state[$0].verdict?.isUp == true }.max()
-        return place.flatMap { try? EventMessage(state[$0].unpacked) }?.labels ?? [:]
+    /// What an event changes of the stored facts of its node. Call it before the event is appended.
+    func change(by message: EventMessage) -> StoreChange? {
+        if case .transition(let transition) = message, transition.to == .forgotten, let node = message.node {
+            let key = NodeKey(of: node)
+            return transition.isForgottenByOperator ? .requestedForgetting(key) : .forgetting(key)
+        }
+        guard var facts = NodeFacts(shownBy: message) else { return nil }
+        // A node without a verdict may have had other labels, which no event has shown.
+        let isFirst = facts.verdicts.contains { $0.watchedSince != nil }
+        if !isFirst, facts.labels == labels[facts.node] { facts.labels = nil }
+        return .node(facts)
     }
 
     /// Gives the memory of superseded events back, if they are many. After many nodes began, they are half of the state.

@@ -81,7 +81,6 @@ struct EventPublisher: ~Copyable {
         self.cluster = cluster
         self.incidents = IncidentOutbox(incidents)
         self.links = links
-        incidents.availability.inputs.put(.past(EarlierEvents.all(in: log, store: store, journal: cluster?.journal)))
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -195,6 +194,7 @@ struct EventPublisher: ~Copyable {
             try number(message)
         case .reset(let port): try reset(port)
         case .changed(let changes): batch.changes += changes
+        case .unpublished(_, let change): batch.changes.append(change)
         }
     }
 
@@ -221,9 +221,8 @@ struct EventPublisher: ~Copyable {
         counter.count(notice)
         guard folded.admits(notice, at: now) else { return }
         var message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
-        // The state store keeps only the last notice about a node, so each one must have the present labels.
-        if message.labels.isEmpty, message.amendment != .relabelled, let node = message.node {
-            message.labels = log.labels(of: node)
+        if message.labels.isEmpty, message.meaning != .relabelled, let node = message.node {
+            message.labels = log.labels[node]
         }
         // The other notices have their own lines in the log.
         if case .node = notice { batch.unlogged.append(message) }
@@ -232,6 +231,7 @@ struct EventPublisher: ~Copyable {
 
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
         let event = StoredEvent(message)
+        if store != nil, let change = log.change(by: message) { batch.changes.append(change) }
         batch.packedEvents.append(log.append(event, of: message))
         batch.events.append(event)
         if cluster == nil { incidents.add(message, json: event.json) }
@@ -364,11 +364,12 @@ struct EventPublisher: ~Copyable {
     private func forward(_ request: DetectorRequest, _ sink: ReplySink) throws(ControlError) {
         guard links.requests.count < DetectorLoopInput.maxPending else { throw .tooManyRequests }
         if let link = cluster?.link { return link.forward(request, for: sink) }
-        links.requests.put(.request(.control(request, sink)))
+        links.requests.put(.request(.control(request, request.isChange ? sink.reportingLoss(of: store) : sink)))
     }
 
     /// A page takes milliseconds to make. Only a second one at the same time is made on this thread, which slows its client down.
     private func answer(_ request: HistoryRequest, to sink: ReplySink) {
+        let request = request.limited(by: store, at: links.clocks.wall())
         let page = cluster?.journal.history(request, after: log, store) ?? HistoryPage.maker(for: request, log, store)
         do {
             try historyThread.run(

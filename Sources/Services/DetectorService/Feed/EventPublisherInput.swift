@@ -26,6 +26,8 @@ enum EventPublisherInput: Sendable {
         case incident(IncidentChange, at: Instant)
         /// Changes by operators that no event implies.
         case changed([StoreChange])
+        /// A change of a node that has no verdict, and so no event.
+        case unpublished(NodeIdentity, StoreChange)
         /// Peers filled the memory of the socket for events or requests.
         case reset(ServicePort)
     }

@@ -109,6 +109,14 @@ struct HistoryPage {
 }
 
 extension HistoryRequest {
+    /// Leaves out what is older than `limits.history`. The log keeps some such events for subscribers.
+    func limited(by writer: StoreWriter?, at time: Int64) -> HistoryRequest {
+        guard let age = writer?.store?.historyBounds.age else { return self }
+        var request = self
+        request.from = max(from, Timestamp(unixNanoseconds: time.subtractingSaturated(age)))
+        return request
+    }
+
     fileprivate func concerns(_ topic: FeedTopic) -> Bool {
         let names = topic.names
         return (level.map { names.level?.utf8.elementsEqual($0.utf8) ?? false } ?? true)

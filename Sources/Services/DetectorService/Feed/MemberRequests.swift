@@ -75,7 +75,7 @@ struct MemberRequests {
         let news =
             query.epoch == log.epoch
             ? log.events(since: query.since, prefixes: request.prefixes, limit: query.limit) : nil
-        var events = news?.events.filter { $0.code.map(PresentLife.codes.contains) ?? true } ?? []
+        var events = news?.events.filter { $0.meaning?.isAboutPresentLife ?? true } ?? []
         var header = header(for: query.group)
         header.epoch = log.epoch
         header.through = news?.through ?? log.lastSequence

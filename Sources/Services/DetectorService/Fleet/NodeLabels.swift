@@ -1,36 +1,24 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
-import PhiPlatformFoundation
+import PhiStateStore
 
 /// The labels that nodes announced, for their events and for requests. Only nodes with labels take memory.
 ///
-/// Only the detector loop has them, and sends them with events and answers.
+/// The detector loop owns them, and sends them with events and answers. The event log keeps those that it has published.
 struct NodeLabels: Sendable {
-    private struct Labels: Decodable { var labels: [String: String] }
     private var labels: [NodeIdentity: [String: String]] = [:]
 
     init() {}
 
-    /// Continues with the labels in the last events of an earlier run: a node that died before the detector restarted
-    /// announces nothing.
-    ///
-    /// - Parameter state: In order of sequence.
-    init(in state: some Sequence<StoredEvent>, atLevel isPresent: (String?) -> Bool = { _ in true }) {
-        for event in state where event.json(after: #""labels":{""#) != nil {
-            let names = event.topic.names
-            guard let group = names.group, let name = names.node,
-                let identity = try? NodeIdentity(group: group, name: name)
-            else { continue }
-            // The transitions of a node's levels have the same labels, unless it was suspected or relabelled in between.
-            let isKnown = labels[identity] != nil
-            let isUseful =
-                event.verdict == nil ? isKnown : isPresent(names.level) && (!isKnown || event.verdict == .suspected)
-            guard isUseful, let found = try? WireJSON.decode(Labels.self, from: event.json) else { continue }
-            labels[identity] = found.labels
-        }
+    /// Continues with the labels of an earlier run: a node that died before the detector restarted announces nothing.
+    init(of nodes: some Sequence<NodeFacts>) {
+        for facts in nodes { self[facts.node] = facts.labels ?? [:] }
     }
 
-    subscript(identity: NodeIdentity) -> [String: String] { labels[identity] ?? [:] }
+    subscript(identity: NodeIdentity) -> [String: String] {
+        get { labels[identity] ?? [:] }
+        set { labels[identity] = newValue.isEmpty ? nil : newValue }
+    }
 
     /// Those of the nodes that these events are about.
     func of(_ events: [Event]) -> NodeLabels {
@@ -40,9 +28,7 @@ struct NodeLabels: Sendable {
         return found
     }
 
-    mutating func apply(_ announcement: NodeAnnouncement) {
-        labels[announcement.identity] = announcement.labels.isEmpty ? nil : announcement.labels
-    }
+    mutating func apply(_ announcement: NodeAnnouncement) { self[announcement.identity] = announcement.labels }
     mutating func forget(_ identity: NodeIdentity) { labels[identity] = nil }
 }
 

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
+import PhiStateStore
 
 /// The service's detector, with what applies to its nodes by name: labels, planned absences, and expectations.
 ///
@@ -23,6 +24,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     private var notices: [NodeNotice] = []
     /// The nodes whose new labels subscribers do not know yet.
     private var relabelled: Set<NodeIdentity> = []
+    /// The nodes without a verdict that have got other labels, or may have been dropped. No event tells the state store of that.
+    private var unpublished: Set<NodeIdentity> = []
     /// The nodes that the detector may have dropped without a transition. Their labels stay for the events that are waiting.
     private var released: [NodeIdentity] = []
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
@@ -75,8 +78,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let (identity, key) = (announcement.identity, announcement.key)
         let wasNamed = pauses.isEmpty && expected.isEmpty || detector.hasName(key)
         let isRelabelled = announcement.labels != labels[identity]
-        if isRelabelled, isPublished(key, at: now) { relabelled.insert(identity) }
+        let needsNotice = isRelabelled && isPublished(key, at: now)
         guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
+        if needsNotice { relabelled.insert(identity) } else if isRelabelled { unpublished.insert(identity) }
         labels.apply(announcement)
         // It was forgotten on request, and is back.
         if !wasNamed, expected.contains(identity) { expect(identity, at: now) }
@@ -90,7 +94,11 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// As an operator asks for it.
     mutating func forget(_ key: NodeKey, at now: Instant) {
         pauses.forget(key)
-        if sharing != nil, let node = detector.status(of: key, at: now)?.identity { shareForgetting(of: node, at: now) }
+        if let node = detector.status(of: key, at: now)?.identity {
+            shareForgetting(of: node, at: now)
+            // It gets no transition, and a receiver may have an alert for it from before a restore.
+            if !isPublished(key, at: now) { report(.forgotten, of: node, labels: labels[node]) }
+        }
         release(key, at: now)
     }
 
@@ -119,9 +127,25 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         // A node that was never heard is forgotten without an event, so the state store and subscribers would keep its pause.
         if let status = detector.status(of: key, at: now), status.levels[0].verdict == .new {
             if status.pause != nil { apply(.resumption(key, at: now)) }
-            if let node = status.identity { released.append(node) }
+            if let node = status.identity { noteRelease(of: node) }
         }
         apply(.forgetting(key, at: now))
+    }
+
+    private mutating func noteRelease(of node: NodeIdentity) {
+        released.append(node)
+        unpublished.insert(node)
+    }
+
+    /// The changes of nodes without a verdict since the last call. Call it after `dequeueEvents`.
+    mutating func dequeueUnpublishedChanges(at now: @autoclosure () -> Instant) -> [(NodeIdentity, StoreChange)] {
+        guard !unpublished.isEmpty else { return [] }
+        let now = now()
+        return exchange(&unpublished, with: []).sortedByName().compactMap { node in
+            let key = NodeKey(of: node)
+            guard detector.hasName(key) else { return (node, .requestedForgetting(key)) }
+            return isPublished(key, at: now) ? nil : (node, .node(NodeFacts(of: node, labels: labels[node])))
+        }
     }
 
     private func isPublished(_ key: NodeKey, at now: Instant) -> Bool {
@@ -235,7 +259,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func expectNoLonger(_ identity: NodeIdentity, at now: Instant) {
         guard !expected.contains(identity) else { return }
         apply(.noExpectation(NodeKey(of: identity), at: now))
-        released.append(identity)
+        noteRelease(of: identity)
     }
 
     /// Nil if the node is unknown.

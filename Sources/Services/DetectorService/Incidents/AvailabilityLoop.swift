@@ -11,7 +11,6 @@ import PhiZeroMQ
 struct AvailabilityLoop: ~Copyable {
     /// What the earlier run left besides its events.
     struct Restored: Sendable {
-        var labels: NodeLabels
         /// The end of each pause of a node, in Unix nanoseconds.
         var pauses: [NodeIdentity: Int64]
     }
@@ -78,8 +77,8 @@ struct AvailabilityLoop: ~Copyable {
 
     private mutating func read(_ earlier: [EarlierEvents]) {
         guard let restored = restored.take() else { return }
-        store = earlier.last?.store
-        for events in earlier { events.read(into: &book, labels: restored.labels) { [stop] in stop.isSignalled } }
+        store = earlier.last?.writer
+        for events in earlier { events.read(into: &book) { [stop] in stop.isSignalled } }
         for (node, end) in restored.pauses { book.restore(pauseOf: node, until: end) }
         book.endRestoration()
     }

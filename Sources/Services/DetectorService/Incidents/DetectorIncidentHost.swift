@@ -3,6 +3,7 @@ import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiNotifications
 import PhiReceivingService
+import PhiStateStore
 
 /// Connects the `IncidentLoop` of a detector with the other threads of its service.
 struct DetectorIncidentHost: IncidentHost {
@@ -19,8 +20,12 @@ struct DetectorIncidentHost: IncidentHost {
         link.report.noteTurn(at: now)
         if let cluster { follow(cluster, at: now) }
         let isStalled = silence > IncidentReport.maxBeaconAge
-        return [.blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil)]
-            + checkAccess(at: now) + checkRuns()
+        links.losses.refresh()
+        let loss = links.losses.problem.map { $0.prefix(1).uppercased() + $0.dropFirst() }
+        return [
+            .blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil),
+            .blindness(.lostState, loss),
+        ] + checkAccess(at: now) + checkRuns()
     }
 
     private func checkRuns() -> [IncidentTracker.Input] {
@@ -61,8 +66,17 @@ struct DetectorIncidentHost: IncidentHost {
             })
     }
 
-    /// The loop of a detector gets each event, so it has missed none.
-    func requestEvents(since time: Timestamp) {}
+    /// A kill may have come between an operator's request about a dropped node and the next save of the incidents.
+    func requestEvents(since time: Timestamp) {
+        guard cluster == nil else { return }
+        links.publisher.put(
+            .reading { [link, firstLevel, links] feed in
+                let now = Timestamp(unixNanoseconds: links.clocks.wall())
+                let events = feed.log.requests(aboutNodesUnwatchedAt: firstLevel, since: time)
+                link.put(.events(events.filter(\.isAboutPause).map { $0.continuingPause(at: now) }))
+                link.put(.missedEvents(events.filter { !$0.isAboutPause }))
+            })
+    }
 
     func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
         link.report.note(open: tracker.open)
@@ -85,4 +99,29 @@ struct DetectorIncidentHost: IncidentHost {
     func note(droppedNodes: [DroppedNode]) { links.downNodes.replace(dropped: droppedNodes) }
 
     func warn(_ sentence: String) { links.logger.warning("\(sentence)") }
+}
+
+extension EventLog {
+    /// The events since a time that forget, pause, or resume a node which has no verdict now.
+    fileprivate func requests(aboutNodesUnwatchedAt level: String, since time: Timestamp) -> [EventMessage] {
+        recentEvents(since: 0, limit: .max).compactMap { packed in
+            guard packed.at >= time.unixNanoseconds, packed.verdict == nil || packed.verdict == .forgotten,
+                case (_, let group?, let node?) = packed.names,
+                lastTransition(on: FeedTopic(level: level, group: group, node: node)) == nil,
+                let event = try? EventMessage(packed.unpacked)
+            else { return nil }
+            return event.kind == .transition || event.meaning == .forgotten || event.isAboutPause ? event : nil
+        }
+    }
+}
+
+extension EventMessage {
+    /// A notice of a pause as it would be at a later time, with the same end.
+    fileprivate func continuingPause(at time: Timestamp) -> EventMessage {
+        guard case .notice(var notice) = self, case .paused(let seconds?) = notice.meaning else { return self }
+        let passed = time.unixNanoseconds.subtractingSaturated(notice.place.at.unixNanoseconds).seconds
+        notice.meaning = .paused(seconds: max(0, seconds - passed))
+        notice.place.at = time
+        return .notice(notice)
+    }
 }

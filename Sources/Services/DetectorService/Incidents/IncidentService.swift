@@ -19,7 +19,6 @@ struct IncidentService: Sendable {
 
     init(
         _ configuration: ServiceConfiguration, scope ownScope: String, http: HTTPBinding, log: EventLog,
-        labels: NodeLabels,
         pauses: [NodeIdentity: Incident.Pause], cluster: ClusterLink?, _ links: ServiceLinks, failure: ThreadFailure
     ) throws {
         let logger = links.logger
@@ -38,14 +37,14 @@ struct IncidentService: Sendable {
             },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         cluster?.receivers.withLock { $0 = notifier.receivers }
-        let restored = AvailabilityLoop.Restored(labels: labels, pauses: pauses.mapValues(\.until.unixNanoseconds))
+        let restored = AvailabilityLoop.Restored(pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
             let link = try IncidentLink(notifier, report, cluster: cluster)
             let host = DetectorIncidentHost(
                 link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
             if cluster == nil {
-                link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
+                link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel)))
             }
             link.put(.pauses(pauses, Timestamp(unixNanoseconds: links.clocks.wall())))
             threads.append(

@@ -5,13 +5,10 @@ import PhiStateStore
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.
-    ///
-    /// - Parameter labels: The present labels of the nodes, if they are parsed already.
-    init(of log: EventLog, firstLevel: String, labels: NodeLabels? = nil) {
-        self.init(firstLevel: firstLevel) { [state = log.state] level in
+    init(of log: EventLog, firstLevel: String) {
+        self.init(firstLevel: firstLevel) { [state = log.state, labels = log.labels] level in
             let prefix = Array("\(FeedTopic.prefix)\(level)/".utf8)
             let events = state.filter { !$0.isDropped && $0.topic.bytes.starts(with: prefix) }
-            let labels = labels ?? NodeLabels(in: events.lazy.map(\.unpacked))
             return AnySequence(events.lazy.compactMap { Self.verdict(in: $0.unpacked, labels) })
         }
     }

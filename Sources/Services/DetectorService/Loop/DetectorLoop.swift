@@ -19,8 +19,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private var intake: HeartbeatIntake
     private var requests: RequestHandler
     private var recording: LoopRecording
-    /// Nil if there is no state store, or it was lost.
     private var chores = IncidentChores()
+    /// Nil if there is no state store.
     private var learnedState: LearnedStateWriter?
     private var log: LoopLog
     private var turn: DetectorTurn
@@ -195,6 +195,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         }
         for notice in fleet.dequeueNotices(at: links.now) {
             links.publisher.put(.notice(.node(notice), at: links.now))
+        }
+        for (node, change) in fleet.dequeueUnpublishedChanges(at: links.now) where learnedState != nil {
+            links.publisher.put(.numbered(.unpublished(node, change)))
         }
         let changes = fleet.pauses.dequeueChanges()
         if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }

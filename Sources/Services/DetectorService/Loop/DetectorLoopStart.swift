@@ -50,7 +50,11 @@ struct DetectorLoopStart: ModelVisitor {
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         fleet.sharing = cluster.map { link in FleetSharing { link.fleet } }
-        if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
+        if !events.isEmpty {
+            var batch = fleet.labelled(events, at: now)
+            batch.failures.merge(recovered.failures) { ofJob, _ in ofJob }
+            links.publisher.put(.events(batch))
+        }
         fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)

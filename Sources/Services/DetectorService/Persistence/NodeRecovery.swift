@@ -7,58 +7,14 @@ import PhiStateStore
 
 /// Restores an earlier run's nodes into the detector of the next run.
 ///
-/// Events are authoritative for verdicts, since subscribers know them. Learned state may be many minutes older.
+/// The stored facts are authoritative for verdicts, since subscribers know them. Learned state may be many minutes older.
 struct NodeRecovery {
-    /// What the events say of a node. Events are given by their indices in `StoreContents.lastEvents`, which has them in order.
-    private struct PublishedState {
-        let identity: NodeIdentity
-        let key: NodeKey
-        var incarnation: UInt32 = 0
-        var last: UInt64 = 0
-        /// The last published transition at any level, including levels that no longer exist.
-        var lastEvent: Int?
-        /// The last transition of each level; −1 for none.
-        var events = InlineArray<8, Int32>(repeating: -1)
-
-        init(_ identity: NodeIdentity) { (self.identity, key) = (identity, NodeKey(of: identity)) }
-    }
     private let found: StoreContents
     private let levels: [Level]
     private let expected: Set<NodeIdentity>
 
     init(_ found: StoreContents, levels: [Level], expected: Set<NodeIdentity> = []) {
         (self.found, self.levels, self.expected) = (found, levels, expected)
-    }
-
-    private func publishedStates() -> [NodeKey: PublishedState] {
-        var published = [NodeKey: PublishedState](minimumCapacity: found.lastEvents.count / max(1, levels.count))
-        var previous: PublishedState?
-        for (index, event) in found.lastEvents.enumerated() {
-            let names = event.names
-            guard let level = names.level, event.verdict != nil, let group = names.group, let name = names.node,
-                let identity = try? NodeIdentity(group: group, name: name)
-            else { continue }
-            // The events of a node's levels often follow each other, and its key takes long to compute.
-            var node = previous.flatMap { $0.identity == identity ? $0 : nil } ?? PublishedState(identity)
-            if node.lastEvent == nil { node = published[node.key] ?? node }
-            node.lastEvent = index
-            if let level = levels.firstIndex(where: { $0.name.utf8.elementsEqual(level.utf8) }) {
-                node.events[level] = Int32(clamping: index)
-                if event.sequence > node.last { (node.incarnation, node.last) = (event.incarnation, event.sequence) }
-            }
-            (published[node.key], previous) = (node, node)
-        }
-        return published
-    }
-
-    /// Something of the last transition of each level.
-    private func atEachLevel<Value>(of node: PublishedState, _ value: (PackedEvent) -> Value?) -> [Value?] {
-        levels.indices.map { node.events[$0] < 0 ? nil : value(found.lastEvents[Int(node.events[$0])]) }
-    }
-
-    /// In nanoseconds.
-    private static func timeout(in event: PackedEvent) -> Int64? {
-        event.unpacked.timeoutSeconds.map { Int64(saturating: $0 * 1e9) }
     }
 
     /// When nodes that are not heard are suspected.
@@ -94,7 +50,8 @@ struct NodeRecovery {
         civilOffset: Int64,
         logger: Logger
     ) -> Result {
-        var (result, published) = (Result(), publishedStates())
+        var result = Result()
+        var withLearnedState: Set<NodeKey> = []
         let lives = found.lives
         func instant(_ time: Int64) -> Instant { Instant(nanoseconds: time.subtractingSaturated(civilOffset)) }
         var groups: [String: StoredGroup] = [:]
@@ -107,8 +64,10 @@ struct NodeRecovery {
                 result.unread += 1
             }
         }
-        func restore(_ node: PublishedState, learned: StoredNode?) -> Bool {
-            let (key, lastEvent) = (node.key, node.lastEvent.map { found.lastEvents[$0] })
+        func restore(_ facts: NodeFacts, learned: StoredNode?) -> Bool {
+            let key = facts.key
+            let shown = levels.map { facts[$0.name] }
+            let newest = shown.compactMap(\.self).max { $0.since < $1.since }
             let life = lives[key]
             let wasRoom = detector.nodeCount < detector.configuration.capacity || !shard.contains(key)
             defer {
@@ -116,17 +75,17 @@ struct NodeRecovery {
                 if !shard.contains(key) { detector.apply(.forgetting(key, at: deadlines.now), into: &result.events) }
                 if wasRoom, !detector.knows(key) { result.obsoleteChanges.append(.forgetting(key)) }
             }
-            restore(group: node.identity.group)
-            let lastHeard = found.lastHeard(learned, lastEvent)
+            restore(group: facts.node.group)
+            let lastHeard = found.lastHeard(learned, facts)
             return detector.restore(
-                node.identity, key: key, bytes: learned?.state, version: learned?.model ?? "",
-                verdicts: atEachLevel(of: node, \.verdict),
-                last: lastEvent?.verdict, incarnation: life?.incarnation ?? node.incarnation,
+                facts.node, key: key, bytes: learned?.state, version: learned?.model ?? "",
+                verdicts: shown.map { $0?.verdict }, logged: shown.map { $0?.epoch == found.epoch ? $0?.verdict : nil },
+                last: facts.verdicts.last?.verdict, incarnation: life?.incarnation ?? newest?.incarnation ?? 0,
                 life: (life?.life ?? 0, life?.restarts ?? 0),
                 lastHeard: lastHeard.map(instant),
                 persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
-                observedUntil: found.observedUntil.map(instant), isExpected: expected.contains(node.identity),
-                soonest: deadlines.soonest, latest: deadlines.latest, timeouts: atEachLevel(of: node, Self.timeout),
+                observedUntil: found.observedUntil.map(instant), isExpected: expected.contains(facts.node),
+                soonest: deadlines.soonest, latest: deadlines.latest, timeouts: shown.map { $0?.timeout },
                 at: deadlines.now, into: &result.events)
         }
         detector.restoreFormerLife(found.formerLife)
@@ -137,13 +96,12 @@ struct NodeRecovery {
                     let silence = Model.persistedSilence(in: learned.state, of: learned.model)
                     result.lastArrival = max(result.lastArrival, learned.lastArrival.addingSaturated(silence))
                 }
-                // A new log does not have events of all nodes yet. A forgotten node is forgotten in the state store as
-                // well.
-                guard let node = published.removeValue(forKey: learned.key) ?? learned.identity.map(PublishedState.init)
+                withLearnedState.insert(learned.key)
+                guard let facts = found.nodes[learned.key] ?? learned.identity.map({ NodeFacts(of: $0, labels: nil) })
                 else {
                     return result.obsoleteChanges.append(.forgetting(learned.key))
                 }
-                if !restore(node, learned: learned) {
+                if !restore(facts, learned: learned) {
                     result.unpersisted.append(learned.key)
                     result.unread += 1
                 }
@@ -152,11 +110,16 @@ struct NodeRecovery {
             logger.error(
                 "cannot read from the state store what was learned about some nodes; they start without it: \(error)")
         }
-        for node in published.values.sorted(by: { $0.last < $1.last }) where node.last > 0 {
-            _ = restore(node, learned: nil)
-            result.unpersisted.append(node.key)
+        let others = found.nodes.values.filter { !withLearnedState.contains($0.key) }
+        for facts in others.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+            guard levels.contains(where: { facts[$0.name] != nil }) else {
+                result.obsoleteChanges.append(.forgetting(facts.key))
+                continue
+            }
+            _ = restore(facts, learned: nil)
+            result.unpersisted.append(facts.key)
         }
-        // A node whose events and learned state are lost comes back as a new one.
+        // A node whose facts and learned state are lost comes back as a new one.
         for life in lives.values where !detector.knows(life.key) { detector.restoreFormerLife(life.life) }
         for group in groups.keys { store.enqueue(.formerGroup(group)) }
         if result.unread > 0 {
@@ -181,15 +144,10 @@ struct NodeRecovery {
 
 extension StoreContents {
     /// When the earlier run last heard a node, in Unix nanoseconds. Nil if that run was killed and had not persisted it: the
-    /// events then say it only of nodes that were silent.
-    fileprivate func lastHeard(_ learned: StoredNode?, _ last: PackedEvent?) -> Int64? {
+    /// facts then say it only of nodes that were silent.
+    fileprivate func lastHeard(_ learned: StoredNode?, _ facts: NodeFacts) -> Int64? {
         if endedCleanly { return learned.flatMap { $0.lastArrival > 0 ? $0.lastArrival : nil } }
-        switch last?.verdict {
-        case .left: return last?.at
-        case .suspected:
-            return last?.unpacked.silenceSeconds.flatMap { last?.at.subtractingSaturated(Int64(saturating: $0 * 1e9)) }
-        default: return nil
-        }
+        return facts.verdicts.last?.lastHeard
     }
 
     /// The configured policies with the tuned ones, and the tunings that no longer apply.

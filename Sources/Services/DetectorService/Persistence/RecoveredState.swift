@@ -1,6 +1,7 @@
 import Logging
 import PhiAccrual
 import PhiConfiguration
+import PhiDurableFiles
 import PhiEventLoop
 import PhiHeartbeatProtocol
 import PhiIncidents
@@ -24,22 +25,30 @@ struct RecoveredState {
             return
         }
         let limits = configuration.limits
+        let history = HistoryBounds(age: limits.history, size: limits.historySize)
         @Sendable func open() throws(StoreError) -> (store: StateStore, found: StoreContents) {
-            try StateStore.open(
-                in: folder, keeping: limits.events,
-                history: HistoryBounds(age: limits.history, size: limits.historySize), at: Self.unixMilliseconds)
+            try StateStore.open(in: folder, keeping: limits.events, history: history, at: Self.unixMilliseconds)
         }
-        var opened: (store: StateStore, found: StoreContents)
+        var opened: (store: StateStore, found: StoreContents)?
         do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
-            store = try StoreWriter(.failure(error), in: folder) { try? open() }
             // The known nodes must be watched even so.
-            kept = StateStore.openCopy(of: folder, at: Self.unixMilliseconds)
+            opened = StateStore.openCopy(of: folder, history: history, at: Self.unixMilliseconds)
+            let database = "\(folder)/phi.sqlite"
+            let copied = opened.flatMap { _ in FileIdentity(database) }
+            store = try StoreWriter(.failure(error), in: folder, wall: clocks.wall) {
+                // The folder is not locked meanwhile, so a backup may have been restored into it.
+                let wasCopied = copied != nil && copied == FileIdentity(database)
+                return (try? open()).map { ($0.store, $0.found, wasCopied) }
+            }
+            opened?.found.adoptSuspicions(ofAlertsIn: folder, levels: configuration.levels, clocks)
+            kept = opened
             return
         }
-        opened.found.updateStateWithPresentLives()
-        for warning in opened.found.warnings { logger.warning("\(warning)") }
-        (store, kept) = (try StoreWriter(.success(opened.store), in: folder), opened)
+        for warning in opened?.found.warnings ?? [] { logger.warning("\(warning)") }
+        opened?.found.adoptSuspicions(ofAlertsIn: folder, levels: configuration.levels, clocks)
+        store = try opened.map { try StoreWriter(.success($0.store), in: folder, wall: clocks.wall) }
+        kept = opened
     }
 
     private static var unixMilliseconds: UInt64 { UInt64(max(0, WallClock.now / 1_000_000)) }
@@ -60,11 +69,18 @@ struct RecoveredState {
         }
     }
 
-    /// The last event of a level that no longer exists may have labels that were replaced since.
-    func labels(of configuration: ServiceConfiguration) -> NodeLabels {
-        let levels = configuration.levels.map(\.name)
-        let events = kept.map { $0.found.lastEventsOfFormerLog + $0.found.lastEvents } ?? []
-        return NodeLabels(in: events.lazy.map(\.unpacked)) { $0.map(levels.contains) ?? false }
+    var labels: NodeLabels { kept.map { NodeLabels(of: $0.found.nodes.values) } ?? NodeLabels() }
+
+    /// What was reported as the reason why nodes are down.
+    var failures: [NodeIdentity: String] {
+        var failures: [NodeIdentity: String] = [:]
+        for (_, facts) in kept?.found.nodes ?? [:] { failures[facts.node] = facts.verdicts.compactMap(\.failure).first }
+        return failures
+    }
+
+    /// - Parameter log: As it was restored.
+    func earlierEvents(in log: EventLog) -> EarlierEvents {
+        EarlierEvents(in: log, nodes: kept?.found.nodes ?? [:], store: kept?.store, writer: store)
     }
 
     /// The first notices: the end of each hold that was open when the earlier run ended.
@@ -75,7 +91,7 @@ struct RecoveredState {
         for event in notices.suffix(1000) {
             guard case .notice(let notice)? = try? EventMessage(event.unpacked), notice.kind == .hold
             else { continue }
-            if notice.code == HoldChange.Phase.begins.rawValue {
+            if notice.meaning == .hold(.begins) {
                 open.insert(notice.group)
             } else {
                 open.remove(notice.group)
@@ -86,8 +102,8 @@ struct RecoveredState {
 
     /// Parses the last transition of each node and level. A restart before the timeout has none, so the incarnation is brought up to date.
     var verdicts: @Sendable () -> [EventMessage] {
-        { [state = kept?.found.lastEvents ?? [], lives = kept?.found.lives ?? [:]] in
-            state.compactMap { event in
+        { [found = kept?.found, lives = kept?.found.lives ?? [:]] in
+            (found?.presentState ?? []).compactMap { event in
                 guard case .transition(var transition)? = try? EventMessage(event.unpacked),
                     let node = try? NodeIdentity(group: transition.group, name: transition.node)
                 else { return nil }
@@ -172,8 +188,22 @@ struct RecoveredState {
         return (result.unpersisted, away.map { .nanoseconds($0) }, result.events)
     }
 
-    private func forget(_ changes: [StoreChange]) {
-        // If this fails, so does the next write to the state store, which is reported.
-        try? kept?.store.append([], with: changes)
+    private func forget(_ changes: [StoreChange]) { store?.append([], with: changes) }
+}
+
+extension StoreContents {
+    /// A new log may lack the last verdicts, and the record of alerts may have them. A node with an open alert stays suspected until it
+    /// is heard. The incident tracker judges jobs by their runs instead.
+    fileprivate mutating func adoptSuspicions(ofAlertsIn folder: String, levels: [Level], _ clocks: ServiceClocks) {
+        let time = Timestamp(unixNanoseconds: clocks.wall())
+        guard log.isEmpty, let bytes = try? DurableFile(path: "\(folder)/incidents", layout: .twoCopies).read(),
+            let down = try? IncidentTracker.suspicions(savedIn: bytes, at: time)
+        else { return }
+        let last = levels.firstIndex { $0.name == down.level } ?? 0
+        for suspicion in down.nodes {
+            for level in levels[...last] {
+                suspect(suspicion.node, at: level.name, since: suspicion.since.unixNanoseconds)
+            }
+        }
     }
 }

@@ -5,8 +5,8 @@ import Synchronization
 
 /// The state store of a service through losses and recoveries. One thread reopens it, and another one resumes it.
 final class StoreLink: Sendable {
-    /// Nil if the state store still cannot be opened.
-    typealias Opening = @Sendable () -> (store: StateStore, found: StoreContents)?
+    /// Nil if the state store still cannot be opened. `wasCopied` says whether the service has started from a copy of it.
+    typealias Opening = @Sendable () -> (store: StateStore, found: StoreContents, wasCopied: Bool)?
 
     private struct State {
         /// A lost state store is kept, so that its folder stays locked.
@@ -18,6 +18,7 @@ final class StoreLink: Sendable {
     }
     private let state: Mutex<State>
     private let open: Opening
+    private let reopening = Mutex(())
 
     init(_ opened: Result<StateStore, StoreError>, open: @escaping Opening) {
         state = Mutex(State(opened: opened))
@@ -36,15 +37,21 @@ final class StoreLink: Sendable {
     var needsReopening: Bool { state.withLock { $0.reopened == nil && $0.unloaded == nil } && loss != nil }
 
     /// May take seconds.
-    func reopen() {
-        guard let store else { return openLate() }
-        if (try? store.reopen()) != nil { state.withLock { $0.reopened = store } }
+    /// - Parameter time: The wall clock, in Unix nanoseconds.
+    func reopenIfNeeded(at time: Int64) {
+        reopening.withLock { _ in
+            guard needsReopening else { return }
+            guard let store else { return openLate() }
+            if (try? store.reopen(at: UInt64(clamping: time / 1_000_000))) != nil {
+                state.withLock { $0.reopened = store }
+            }
+        }
     }
 
     private func openLate() {
-        guard let (store, found) = open() else { return }
+        guard let (store, found, wasCopied) = open() else { return }
         do {
-            try store.prepareLateResumption(found: found)
+            try store.prepareLateResumption(found: found, wasCopied: wasCopied)
             state.withLock { $0.reopened = store }
         } catch {
             guard case .notLoaded = error else { return }

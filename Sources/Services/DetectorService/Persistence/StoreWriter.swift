@@ -19,31 +19,39 @@ final class StoreWriter: Sendable {
 
     let folder: String
     private let link: StoreLink
+    private let wall: @Sendable () -> Int64
     private let missed = Mutex(MissedChanges())
     private let work: Mailbox<Void>
     private let stop: WakeUp
     private let thread: SocketThread
 
     /// Starts the thread.
-    /// - Parameter open: Tries again to open a state store that could not be opened.
+    /// - Parameters:
+    ///   - wall: The wall clock, in Unix nanoseconds.
+    ///   - open: Tries again to open a state store that could not be opened.
     init(
-        _ opened: Result<StateStore, StoreError>, in folder: String,
+        _ opened: Result<StateStore, StoreError>, in folder: String, wall: @escaping @Sendable () -> Int64,
         open: @escaping StoreLink.Opening = { nil }
     ) throws(ZeroMQError) {
         let (work, stop) = (try Mailbox<Void>(), try WakeUp())
         let link = StoreLink(opened, open: open)
         (self.link, self.folder, self.work, self.stop) = (link, folder, work, stop)
+        self.wall = wall
         // It has the usual priority, because pings wait for it.
         thread = try SocketThread(name: "phi-store") {
             var loop = EventLoop(until: stop)
             var schedule = StoreSchedule()
             var retries = RetrySchedule()
+            var trimming = TrimmingSchedule()
             loop.add(work)
             repeat {
                 _ = work.drain()
                 let now = MonotonicClock.now
-                if retries.isDue(at: now, isLost: link.needsReopening) { link.reopen() }
-                let next = link.store.map { schedule.step($0, at: now) } ?? now + .seconds(1)
+                if retries.isDue(at: now, isLost: link.needsReopening) { link.reopenIfNeeded(at: wall()) }
+                var next = link.store.map { schedule.step($0, at: now) } ?? now + .seconds(1)
+                if let store = link.store, trimming.step(store, at: wall()) {
+                    next = min(next, now + TrimmingSchedule.rest)
+                }
                 // Waiting fails only for sockets, and this loop has none.
                 try? loop.wait(until: next)
             } while !loop.isStopped
@@ -72,6 +80,9 @@ final class StoreWriter: Sendable {
         if StoreSchedule.mustCheckpointAtOnce(store) { wake() }
     }
 
+    /// Tries at once whether a lost state store can be written again. That may take seconds.
+    func reopenIfNeeded() { link.reopenIfNeeded(at: wall()) }
+
     /// Writes what a lost state store has missed, if its files can be written again.
     /// - Returns: Whether that has ended the loss.
     func resume(with log: EventLog) -> Bool {
@@ -97,11 +108,6 @@ final class StoreWriter: Sendable {
     /// Entries of the history; none without a working state store.
     func history(matching query: HistoryQuery, limit: Int) -> [HistoryEntry] {
         (try? store?.history(matching: query, limit: limit)) ?? []
-    }
-
-    /// The next entries of the history, and the id to continue after; nil after the last one, and without a working state store.
-    func history(after id: Int64, limit: Int) -> (entries: [HistoryEntry], last: Int64)? {
-        try? store?.history(after: id, limit: limit)
     }
 
     /// Stores what it can in this time, and closes the state store.
@@ -145,5 +151,25 @@ struct StoreSchedule {
         }
         try? store.storeNextPage()
         return store.pendingPages > 0 || Self.mustCheckpointAtOnce(store) ? now : nextCheckpoint
+    }
+}
+
+/// When the bounds of the history are applied. It follows the wall clock, as the age of the history does.
+struct TrimmingSchedule {
+    /// The time from the beginning of one step to the next one, in which other threads can use the tables.
+    static let rest: Duration = .milliseconds(5)
+
+    /// When the last round ended, in Unix nanoseconds.
+    private var lastEnd = Int64.min
+
+    /// - Returns: Whether a further step is due.
+    mutating func step(_ store: StateStore, at time: Int64) -> Bool {
+        guard time.subtractingSaturated(lastEnd).magnitude >= store.trimmingInterval.nanoseconds, store.loss == nil
+        else {
+            return false
+        }
+        let hasMore = (try? store.trim(at: time)) ?? false
+        if !hasMore { lastEnd = time }
+        return hasMore
     }
 }

@@ -47,3 +47,23 @@ struct ReceivedRequest: Sendable {
     /// The file that has the rights of the sender.
     var role = Role.operators
 }
+
+extension ReplySink {
+    /// A sink that adds `"persisted":false` to the answer if the state store does not work at that time.
+    func reportingLoss(of store: StoreWriter?) -> ReplySink {
+        ReplySink { [weak store] reply in
+            guard store?.loss != nil, case .success(let json) = reply else { return put(reply) }
+            put(.success(json.dropLast() + #","persisted":false}"#.utf8))
+        }
+    }
+}
+
+extension DetectorRequest {
+    /// Whether it changes what the state store keeps.
+    var isChange: Bool {
+        switch self {
+        case .tune, .pause, .resume, .forget: true
+        default: false
+        }
+    }
+}

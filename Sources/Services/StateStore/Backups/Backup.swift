@@ -55,12 +55,12 @@ package enum Backup {
         let position = try DurableFile(path: folder + "/position", layout: .text).read()
         try store.checkpointAll()
         let path = folder + "/backup.new"
-        remove(path)
-        defer { remove(path) }
+        Database.remove(at: path)
+        defer { Database.remove(at: path) }
         try checkRoom(in: folder, for: store.size + (inner?.size ?? 0) + spareRoom)
         let id = DurableFile(path: folder + "/id", layout: .text)
         if try id.read() == nil { try id.write(Array("\(UUID())\n".utf8)) }
-        let copy = try copy(store.folder.database, to: path)
+        let copy = try checkedCopy(of: store, at: path)
         try copy.write { database in
             try database.execute("DROP TABLE IF EXISTS \(table); CREATE TABLE \(table) (name TEXT, contents BLOB)")
             for (name, layout) in alertFiles {
@@ -103,11 +103,19 @@ package enum Backup {
         try BackupSeal.append(to: path)
     }
 
-    /// The copy has no write-ahead log, so it is one file.
-    private static func copy(_ source: String, to path: String) throws -> Database {
+    /// The copy has no write-ahead log, so it is one file. SQLite copies damaged pages as they are, so the copy is checked as a
+    /// restore will check it. If it is damaged, the state store repairs itself.
+    private static func checkedCopy(of store: StateStore, at path: String) throws -> Database {
         let copy = try Database(path: path)
-        try copy.copy(from: Database(path: source, isReadOnly: true))
-        try copy.execute("PRAGMA journal_mode = DELETE")
+        do {
+            try copy.copy(from: Database(path: store.folder.database, isReadOnly: true))
+            try copy.execute("PRAGMA journal_mode = DELETE")
+            let verdict = try copy.text(of: "PRAGMA integrity_check(1)")
+            guard verdict == "ok" else { throw StoreDamage(verdict ?? "") }
+            try copy.checkRows(of: Schema.tables(in: copy))
+        } catch let error where StoreDamage.isProven(by: error) {
+            try store.perform { _ in throw error }
+        }
         return copy
     }
 
@@ -115,10 +123,6 @@ package enum Backup {
         var disk = statvfs()
         guard statvfs(folder, &disk) == 0, Double(disk.f_bavail) * Double(disk.f_frsize) < Double(size) else { return }
         throw BackupError("the disk of the state directory needs \(size / 1_000_000 + 1) MB of free space for the copy")
-    }
-
-    private static func remove(_ database: String) {
-        for suffix in ["", "-journal", "-wal", "-shm"] { unlink(database + suffix) }
     }
 
     // MARK: Restoring
@@ -133,12 +137,12 @@ package enum Backup {
         try header.check(backup)
         let folder = try StateFolder(path)
         let new = path + "/restored.new"
-        remove(new)
-        defer { remove(new) }
+        Database.remove(at: new)
+        defer { Database.remove(at: new) }
         try checkRoom(in: path, for: status.size)
         let inner = path + "/restored-cluster.new"
-        remove(inner)
-        defer { remove(inner) }
+        Database.remove(at: inner)
+        defer { Database.remove(at: inner) }
         let files = try unpack(backup, to: new, inner: inner)
         if FileStatus(of: inner) != nil {
             // The position in etcd must go back with the history, so no file of the subfolder is kept.
@@ -153,9 +157,11 @@ package enum Backup {
             for suffix in ["", ".0", ".1"] { unlink("\(path)/\(name)\(suffix)") }
             if let contents = files[name] { try DurableFile(path: "\(path)/\(name)", layout: layout).write(contents) }
         }
+        unlink(folder.repaired)
         let hadDatabase = FileStatus(of: folder.database) != nil
         let former = try folder.setAside(as: .replaced, at: unixMilliseconds)
         guard rename(new, folder.database) == 0 else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
+        LossNote(in: path).remove()
         return Restoration(
             formerDatabase: hadDatabase ? former : nil, hasKeptAlerts: keepsAlerts, access: files[accessRow])
     }

@@ -22,9 +22,9 @@ struct Compaction: Sendable {
     ///   - stored: The number of events before the log.
     ///   - needed: The number of events in the state.
     init(startOfLog: UInt64, stored: Int, needed: Int, capacityOfLog: Int) {
-        // A round is worth its work once as many events are useless as are needed. A small state waits for a log's length instead.
+        // A round is worth its work once as many events are useless as are needed. A small state waits for more of them.
         // Each event that leaves the log may add a useless one, and `stored - needed` are useless already.
-        nextRound = startOfLog + UInt64(max(0, needed - stored + max(needed, min(capacityOfLog, 100_000))))
+        nextRound = startOfLog + UInt64(max(0, needed - stored + max(needed, min(capacityOfLog, 1000))))
     }
 
     func isDue(startOfLog: UInt64) -> Bool { startOfLog > nextRound }

@@ -52,12 +52,12 @@ enum EventBlock {
         return events
     }
 
-    private static func code(of verdict: Verdict?) -> UInt8 {
+    static func code(of verdict: Verdict?) -> UInt8 {
         guard let code = verdicts.firstIndex(of: verdict) else { preconditionFailure("each verdict has a code") }
         return UInt8(code)
     }
 
-    private static func verdict(from reader: inout BinaryReader) throws(CorruptData) -> Verdict? {
+    static func verdict(from reader: inout BinaryReader) throws(CorruptData) -> Verdict? {
         verdicts[Int(try reader.integer(in: 0...UInt8(verdicts.count - 1)))]
     }
 }

@@ -3,9 +3,9 @@ import PhiBinaryCoding
 /// The one table of events. Its rows are blocks of events, in the order of their sequences.
 ///
 /// From the sequence in `log_start` on, the table has all events: they are the log. Older events stay while they are the last ones of
-/// their topics, and `Compaction` removes the others. So the state is never written. It follows from reading the table in order.
+/// their topics, and `Compaction` removes the others. So the snapshot for subscribers follows from reading the table in order.
 ///
-/// A second table for the state would need an index of topics. Each event changes such an index at another place, and so costs a page.
+/// A second table for that would need an index of topics. Each event changes such an index at another place, and so costs a page.
 struct EventTable {
     struct Block {
         /// The sequence of its last event, which is its key.
@@ -65,10 +65,18 @@ struct EventTable {
         try startLog(at: sequence)
     }
 
-    /// Moves the whole log to the history, and forgets the state.
-    func removeAll(keeping history: HistoryBounds) throws {
-        try database.addToHistory(log(before: .max), within: history)
+    /// Moves the events of the log before `end` to the history, and removes all events.
+    func removeAll(keeping history: HistoryBounds, before end: UInt64 = .max) throws {
+        try database.addToHistory(log(before: end), within: history)
         try database.execute("DELETE FROM event_blocks; DELETE FROM log_start")
+    }
+
+    /// Says that the log cannot go on. Its events stay until they are moved to the history.
+    func markAsDamaged() throws {
+        let events = try log(before: .max)
+        try database.execute("DELETE FROM event_blocks")
+        try add(events)
+        try startLog(at: Self.damagedStart)
     }
 
     func remove(_ block: Block) throws {

@@ -104,7 +104,7 @@ final class WholeDetector {
     }
 
     private func count(_ events: [EventMessage]) {
-        for case .runFailed? in events.map(\.amendment) { failureNotices += 1 }
+        for case .runFailed? in events.map(\.meaning) { failureNotices += 1 }
     }
 
     // MARK: What people see

@@ -57,7 +57,7 @@ private final class SharedNode {
     private var announced = SenderAnnouncements()
     private var fleet = WatchedFleet(
         Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), retention: .seconds(3600))),
-        labels: NodeLabels(in: []), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0,
+        labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0,
         at: Instant(nanoseconds: 0))
 
     init() throws { identity = try NodeIdentity(group: "g", name: "n") }

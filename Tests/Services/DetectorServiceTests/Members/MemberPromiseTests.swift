@@ -52,8 +52,8 @@ private let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]
     private func event(_ text: String) throws -> EventMessage {
         let words = text.split(separator: " ").map(String.init)
         let node = try NodeIdentity(group: "workers", name: words[0])
-        guard !PresentLife.codes.contains(words[1]) else {
-            var notice = NoticeMessage(code: words[1], about: node, at: .unknown)
+        guard !NoticeMeaning(code: words[1]).isAboutPresentLife else {
+            var notice = NoticeMessage(.other(code: words[1]), about: node, at: .unknown)
             notice.numbers["new_incarnation"] = Double(words[2])
             notice.numbers["life"] = Double(words[3])
             notice.labels = ["port": words[4]]

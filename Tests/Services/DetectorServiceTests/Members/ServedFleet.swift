@@ -27,13 +27,11 @@ final class ServedFleet {
     }
 
     private init(_ detector: Detector<AdaptiveModel>, _ stored: StoreContents, capacity: Int, at now: Instant) {
-        var found = stored
-        found.updateStateWithPresentLives()
         self.stored = stored
         self.capacity = capacity
-        log = EventLog(found, levels: Level.standard.map(\.name), capacity: capacity)
+        log = EventLog(stored, levels: Level.standard.map(\.name), capacity: capacity)
         fleet = WatchedFleet(
-            detector, labels: NodeLabels(in: found.lastEvents.map(\.unpacked)),
+            detector, labels: log.labels,
             pauses: PausePlan([], windows: [], wallOffset: 0),
             wallOffset: 0, at: now)
     }
@@ -60,7 +58,6 @@ final class ServedFleet {
             case .event(let pending):
                 for change in changes.changes(after: pending.event, in: .system) {
                     if case .life(let life) = change { stored.lives[life.key] = life }
-                    if case .forgetting(let key) = change { stored.lives[key] = nil }
                 }
                 publish(pending.message(nextIn: log, levels: Level.standard, publishedLate: .zero))
             case .other(.notice(let notice, _)):
@@ -89,6 +86,12 @@ final class ServedFleet {
 
     private func publish(_ message: EventMessage) {
         let event = StoredEvent(message)
+        let change = log.change(by: message)
+        if case .node(let facts) = change { stored.nodes[facts.key, default: facts].apply(facts) }
+        if let key = change?.forgottenNode {
+            stored.nodes[key] = nil
+            stored.lives[key] = nil
+        }
         let packed = log.append(event, of: message)
         stored.log.append(packed)
         if let earlier = stored.lastEvents.firstIndex(where: { $0.sequence == message.place.previous }) {

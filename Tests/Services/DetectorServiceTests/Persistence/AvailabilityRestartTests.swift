@@ -35,8 +35,7 @@ import Testing
         let listed = answer.nodes.flatMap { $0.lastOutages ?? [] }.map(\.began).filter { $0 <= end }
         #expect(listed.sorted() == suspicions.sorted())
         #expect(answer.nodes.allSatisfy { $0.seconds.trusted + $0.seconds.suspected < 600 })
-        // A killed run on another machine leads to a new log, in which the paused node has no verdict yet.
-        #expect(name.hasSuffix("killed") || answer.nodes.contains { $0.seconds.paused > 3590 })
+        #expect(answer.nodes.contains { $0.seconds.paused > 3590 })
         #expect(answer.nodes.count { $0.seconds.unknown > 3590 } >= 3)
         stage.service.stop()
         withExtendedLifetime(folder) {}

@@ -3,6 +3,7 @@ import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import PhiEventLoop
 import PhiHeartbeatProtocol
 import PhiStateStore
 import PhiTestSupport
@@ -229,8 +230,8 @@ import Testing
                 let change = HoldChange(
                     phase: turn, group: group, at: start, began: start, silentSince: start, overdue: 9, heard: 0,
                     nodes: 9)
-                let message = EventMessage(.hold(change), levels: []) {
-                    log.nextPlace(on: $0, at: Timestamp(unixNanoseconds: $1.nanoseconds))
+                let message = EventMessage(.hold(change), levels: []) { topic, _ in
+                    log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: WallClock.now))
                 }
                 let event = StoredEvent(message)
                 try store.append([log.append(event, of: message)], with: [])

@@ -22,7 +22,8 @@ import Testing
         }
         mutating func add(_ message: EventMessage) throws {
             let event = StoredEvent(message)
-            try store.append([log.append(event, of: message)], with: [])
+            let changes = log.change(by: message).map { [$0] } ?? []
+            try store.append([log.append(event, of: message)], with: changes)
         }
         mutating func transition(
             of node: String, from: Verdict = .new, to verdict: Verdict, at level: String = "suspect"

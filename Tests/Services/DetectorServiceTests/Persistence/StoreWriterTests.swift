@@ -69,7 +69,8 @@ private func learned(in folder: Folder) throws -> [UInt64] {
 
 @Suite struct `The store writer` {
     private func open(_ folder: Folder) throws -> StoreWriter {
-        try StoreWriter(.success(StateStore.open(in: folder.path, keeping: 100_000, at: 1).store), in: folder.path)
+        try StoreWriter(
+            .success(StateStore.open(in: folder.path, keeping: 100_000, at: 1).store), in: folder.path, wall: { 0 })
     }
 
     @Test func `keeps the order of pages and forgettings, whenever its thread comes to them`() throws {
@@ -112,7 +113,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
 
     @Test func `accepts nothing more after a loss, and reports the reason`() throws {
         let loss = StoreError.lost(file: "f", reason: "the disk is full")
-        let writer = try StoreWriter(.failure(loss), in: "/nowhere")
+        let writer = try StoreWriter(.failure(loss), in: "/nowhere", wall: { 0 })
         writer.learned(.nodes([node(1)]))
         writer.append(events(1, after: 0), with: [])
         #expect(writer.statistics.pendingPages == 0 && writer.eventCount == 0)

@@ -85,11 +85,10 @@ import Testing
         let anew = try #require(try world.newEvents().transitions(of: "living").first)
         #expect(anew.from == .new && anew.to != .suspected && anew.place.epoch > epoch)
 
-        // A node without an event in the new log is restored too.
         try world.restart()
         try world.run(for: .seconds(15))
         let suspicion = try #require(try world.newEvents().transitions(of: "dead").first)
-        #expect(suspicion.from == .new && suspicion.to == .suspected)
+        #expect(suspicion.from == .trusted && suspicion.to == .suspected)
     }
 
     @Test func `ends a pause on time after a restart, and does not publish its start again`() throws {
