@@ -92,7 +92,7 @@ private final class StoredHistory {
             if let answer { answers.append(answer) }
             // The store's own thread does this once a second.
             if Bool.random(using: &random) { try? store?.checkpoint() }
-            if backedUp == nil, store?.loss == nil, Int.random(in: 0..<4, using: &random) == 0 { try? backUp() }
+            if backedUp == nil, let store, store.loss == nil, Int.random(in: 0..<4, using: &random) == 0 { try? backUp() }
         }
         return answers
     }
@@ -238,6 +238,8 @@ private final class StoredHistory {
     }
 
     private func compare() async throws {
+        // After a start, no one is suspected until the nodes have had time to reconnect.
+        if try world.view() != judge.view() { try world.stage.run(for: .seconds(6)) }
         let shown = try world.view()
         let expected = try judge.view()
         try #require(shown.verdicts == expected.verdicts, context)
