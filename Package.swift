@@ -187,8 +187,10 @@ let services: [Target] = [
         .services, "PhiDetectorCluster",
         [
             "HeartbeatPublisher", "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiCurl", "PhiDetectorService",
-            "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications",
-            "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore", .deque,
+            "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations",
+            "PhiNotifications",
+            "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore", "PhiZeroMQ",
+            .deque,
             .logging, .serviceLifecycle,
         ], settings: .computing),
     .module(

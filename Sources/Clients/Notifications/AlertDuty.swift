@@ -4,11 +4,11 @@ import PhiIncidents
 
 /// Which alerts a detector of a cluster sends.
 package enum SendingRole: Hashable, Sendable {
-    /// Another detector sends. This one only reports its own trouble, and ends the alerts that it has begun alone.
+    /// Another detector sends. This one only ends the alerts that it has begun, and reports own trouble that no other one covers.
     case standby
     /// It has the cluster's lease for sending.
     case sender
-    /// It cannot know whether another detector sends, so it sends everything, under its name.
+    /// It has no etcd, and finds no other detector that works. So it sends everything, under its name.
     case alone(detector: String)
 }
 
@@ -37,6 +37,8 @@ struct AlertDuty: Sendable {
     private(set) var role = SendingRole.standby
     /// Whether the role may have changed without its knowledge. It then sends nothing.
     var isInDoubt = false
+    /// Whether other detectors can do this one's work. Their sender then warns of this one's trouble, which needs no page.
+    var isCovered = true
     /// The time of the last `SharedAlerts` that the ledgers include.
     var includedUntil = Timestamp(unixNanoseconds: .min)
     /// The incidents whose alerts the cluster's sender may not know.
@@ -55,6 +57,7 @@ struct AlertDuty: Sendable {
     func isOwn(_ incident: Incident) -> Bool {
         incident.isAboutOneDetector || own.contains(incident.id) || pagedAlone.contains(incident.id)
     }
+    func covers(_ incident: Incident) -> Bool { isCovered && incident.isAboutOneDetector }
     func knownID(of id: String) -> String { aliases[id] ?? id }
 
     mutating func change(to role: SendingRole) {
@@ -82,6 +85,7 @@ struct AlertDuty: Sendable {
         }
         state.incident.id = knownID(of: state.incident.id)
         if role == .standby, !isOwn(state.incident) { return nil }
+        if covers(state.incident), !alerted.contains(state.incident.id) { return nil }
         if case .alone(let name) = role, state.incident.ended == nil {
             if !alerted.contains(state.incident.id) { own.insert(state.incident.id) }
             if own.contains(state.incident.id), state.incident.kind != .blind {

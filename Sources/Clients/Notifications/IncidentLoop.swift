@@ -137,7 +137,8 @@ package struct IncidentLoop: ~Copyable {
         case .events, .beacon: lastFromSource = now
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { host.requestSnapshot() }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { host.requestEvents(since: lastEventTime) }
-        case .missedEvents, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers, .holdsOfCluster,
+        case .missedEvents, .pastSuspicion, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers,
+            .holdsOfCluster,
             .blindness:
             break
         }

@@ -1,4 +1,5 @@
 import Dispatch
+import PhiAccrual
 import PhiDurableFiles
 import PhiEventLoop
 import PhiIncidents
@@ -14,6 +15,8 @@ package final class Notifier: Sendable {
         /// Wakes the thread of each receiver, by its key.
         var bells: [String: Bell] = [:]
         var isStopped = false
+        /// Until when its role in a cluster holds. A process that wakes from a freeze must not send as if it still had that role.
+        var roleEnd = Instant(nanoseconds: .max)
     }
     private let state: Mutex<State>
     private let sender: Sender
@@ -77,9 +80,17 @@ package final class Notifier: Sendable {
         if state.withLock({ $0.reconciler.origin }) != origin { change { $0.origin = origin } }
     }
 
-    /// As `Reconciler.assume`.
-    package func assume(_ role: SendingRole?, inheritance: [UInt8]) {
-        change { $0.assume(role, inheritance: inheritance, at: MonotonicClock.now, time: present) }
+    /// As `Reconciler.assume`. Call it once a second.
+    package func assume(_ role: SendingRole?, isCovered: Bool, inheritance: [UInt8]) {
+        let now = MonotonicClock.now
+        state.withLock { state in
+            state.reconciler.doubtRole()
+            state.roleEnd = now + .seconds(3)
+        }
+        change { reconciler in
+            reconciler.note(isCovered: isCovered, at: now, time: present)
+            reconciler.assume(role, inheritance: inheritance, at: now, time: present)
+        }
     }
 
     package func reload(_ receivers: [Receiver]) {
@@ -142,6 +153,7 @@ package final class Notifier: Sendable {
     private func nextTurn(of key: String) -> Reconciler.Turn? {
         let canJudge = canJudge()
         return state.withLock { state in
+            if MonotonicClock.now > state.roleEnd { state.reconciler.doubtRole() }
             var turn = state.reconciler.next(
                 for: key, canJudge: canJudge && !state.isStopped, at: MonotonicClock.now, time: present)
             if state.isStopped, case .wait = turn { turn = nil }

@@ -155,16 +155,18 @@ struct Reconciler: Sendable {
             if case .wait(let time) = turn { return .wait(until: min(time ?? end, end)) }
             return turn
         }
-        guard let open else { return .wait(until: nil) }
-        if !traits.getsIncidents,
-            !canJudge || duty?.role ?? .sender != .sender || isCutOff
-                || open.values.contains(where: \.state.incident.hidesFailures)
-        {
+        guard open != nil else { return .wait(until: nil) }
+        if !traits.getsIncidents, !canJudge || duty?.role == .standby || isCutOff || mayMissFailures {
             return .wait(until: now + .seconds(1))
         }
         let turn = outboxes[key]?.next(from: origin, at: now, time: time)
         if case .send(let delivery) = turn { duty?.note(sending: delivery.messages) }
         return turn
+    }
+
+    private var mayMissFailures: Bool {
+        let incidents = (open ?? [:]).values.lazy.map(\.state.incident)
+        return incidents.contains { $0.hidesFailures && duty?.covers($0) != true }
     }
 
     /// Whether incidents reach no one, so that the dead man's switch must not be called. There are two such cases:
@@ -220,6 +222,16 @@ struct Reconciler: Sendable {
 // MARK: In a cluster
 
 extension Reconciler {
+    /// Nothing is sent until the next `assume`.
+    mutating func doubtRole() { duty?.isInDoubt = true }
+
+    /// - Parameter isCovered: As `AlertDuty.isCovered`.
+    mutating func note(isCovered: Bool, at now: Instant, time: Timestamp) {
+        let wasCovered = duty?.isCovered == true
+        duty?.isCovered = isCovered
+        if wasCovered, !isCovered { repeatOpenIncidents(at: now, time: time) }
+    }
+
     /// - Parameters:
     ///   - role: Nil while it is not known.
     ///   - inheritance: The last `shared` of any detector; empty if there is none.

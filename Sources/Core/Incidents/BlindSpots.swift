@@ -12,10 +12,16 @@ package enum Blindness: Hashable, Sendable {
     case stalled
     /// A subscriber lacks what it needs from a source: the beacons of a detector, a quorum, or etcd.
     case source(String)
-    /// The detector cannot use the etcd of its cluster.
+    /// The detector cannot use the etcd of its cluster, and judges by itself.
     case alone
+    /// It cannot use etcd, and cannot judge all nodes by itself either.
+    case cutOff
     /// A detector of the cluster has gone.
     case missingMember
+    /// A detector of the cluster has trouble, and the others cover for it.
+    case impairedMember
+    /// A member of the cluster's etcd stays away.
+    case missingEtcdMember
     /// The votes of a cluster or a quorum give no verdict on some nodes.
     case undecided
     /// The detector has started without the key, the address, or the role files that known nodes need.
@@ -31,6 +37,9 @@ package enum Blindness: Hashable, Sendable {
     fileprivate static let access = "access/"
     fileprivate static let runs = "unknown-runs/"
 
+    /// All nodes are still watched during these, but a further fault may end that.
+    fileprivate static let lostRedundancy: [Blindness] = [.alone, .missingMember, .impairedMember, .missingEtcdMember]
+
     /// Whether the subject leaves the judgement of all other nodes intact.
     fileprivate static func isAboutSomeNodes(_ subject: String) -> Bool {
         subject.hasPrefix(access) || subject.hasPrefix(runs)
@@ -40,9 +49,10 @@ package enum Blindness: Hashable, Sendable {
 extension Incident {
     /// Whether a node could fail unnoticed while it lasts.
     package var hidesFailures: Bool {
-        let harmless: [Blindness] = [.missingMember, .lostState]
-        return kind == .blind && !harmless.contains { $0.subject.name == subject } && !isAboutSomeNodes
+        kind == .blind && !isAbout([.lostState]) && !isAboutRedundancy && !isAboutSomeNodes
     }
+
+    package var isAboutRedundancy: Bool { isAbout(Blindness.lostRedundancy) }
 
     package var isAboutSomeNodes: Bool { kind == .blind && Blindness.isAboutSomeNodes(subject) }
     package var isAboutUnknownRuns: Bool { kind == .blind && subject.hasPrefix(Blindness.runs) }
@@ -50,10 +60,17 @@ extension Incident {
     /// Whether only the detector that has opened it can know of it.
     package var isAboutOneDetector: Bool {
         let common: [Blindness] = [
-            .missingMember, .undecided, .hold(group: group), .refusal(group: group ?? ""), .expiry(group: group ?? ""),
-            .unknownRuns(group: group ?? ""),
+            .missingMember, .impairedMember, .missingEtcdMember, .undecided, .hold(group: group),
+            .refusal(group: group ?? ""), .expiry(group: group ?? ""), .unknownRuns(group: group ?? ""),
         ]
-        return kind == .blind && !common.contains { $0.subject.name == subject }
+        return kind == .blind && !isAbout(common)
+    }
+
+    /// Whether the other detectors of a cluster must learn of it. They see for themselves that a detector has lost etcd.
+    package var impairsDetector: Bool { isAboutOneDetector && !isAbout([.alone, .cutOff]) }
+
+    private func isAbout(_ causes: [Blindness]) -> Bool {
+        kind == .blind && causes.contains { $0.subject.name == subject }
     }
 }
 
@@ -82,9 +99,8 @@ struct BlindSpots: Sendable {
     /// Whether the observer would learn of a node that is heard now. Only trouble with its source or its loop prevents that.
     var canHear: Bool {
         !spots.contains { subject, spot in
-            let harmless: [Blindness] = [
-                .stateStore, .lostState, .hold(group: subject.group), .missingMember, .undecided, .alone,
-            ]
+            let harmless =
+                Blindness.lostRedundancy + [.stateStore, .lostState, .hold(group: subject.group), .undecided, .cutOff]
             return spot.end == nil && !harmless.contains { $0.subject == subject }
                 && !Blindness.isAboutSomeNodes(subject.name)
         }
@@ -213,7 +229,10 @@ extension Blindness {
         case .stalled: Subject(.blind, "stalled")
         case .source(let name): Subject(.blind, "source/\(name)")
         case .alone: Subject(.blind, "etcd")
+        case .cutOff: Subject(.blind, "cut-off")
         case .missingMember: Subject(.blind, "members")
+        case .impairedMember: Subject(.blind, "impaired-members")
+        case .missingEtcdMember: Subject(.blind, "etcd-members")
         case .undecided: Subject(.blind, "undecided")
         case .unknownRuns(let group): Subject(.blind, Self.runs + group, group: group)
         case .lockout: Subject(.blind, Self.access + "lockout")
@@ -226,9 +245,10 @@ extension Blindness {
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
         case .stateStore, .lostState, .undecided: .zero
-        case .stalled, .source, .alone, .lockout, .refusal, .expiry, .unknownRuns: after
+        case .stalled, .source, .alone, .impairedMember, .lockout, .refusal, .expiry, .unknownRuns: after
         case .missingMember: max(after, .seconds(45))
-        case .hold, .overload: max(after, min(after * 4, .seconds(60)))
+        case .missingEtcdMember: max(after, IncidentTiming.reboot)
+        case .hold, .overload, .cutOff: max(after, min(after * 4, .seconds(60)))
         }
     }
 
@@ -241,7 +261,10 @@ extension Blindness {
         case .stalled: "The detector runs again"
         case .source(let name): "Verdicts arrive from \(name) again"
         case .alone: "The detector takes part in its cluster again"
+        case .cutOff: "The detector is no longer cut off"
         case .missingMember: "No detector of the cluster is missing any more"
+        case .impairedMember: "No detector of the cluster needs the others to cover for it any more"
+        case .missingEtcdMember: "No member of etcd is reported as missing any more"
         case .undecided: "The detectors reach a verdict on each node again"
         case .unknownRuns(let group): "No job of group \(group) is waiting with an unknown result any more"
         case .lockout: "No known node is shut out any more"

@@ -3,6 +3,9 @@ package enum IncidentTiming {
     /// A change of an open incident is sent this long after it happened, together with all changes that followed it.
     package static let changeDelay = Duration.seconds(30)
 
+    /// How long a machine of the cluster may be away after a clean stop.
+    package static let reboot = Duration.seconds(600)
+
     /// How long nodes may need to follow each other down or up, and to connect to a detector that has just started.
     static let grace = Duration.seconds(10)
 

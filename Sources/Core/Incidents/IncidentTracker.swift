@@ -16,6 +16,8 @@ package struct IncidentTracker: Sendable {
         case snapshot(VerdictSnapshot)
         /// Events from before the last snapshot. They may tell why nodes were missing in it, or of runs that changed no verdict.
         case missedEvents([EventMessage])
+        /// A suspicion of a job that has come to light only after its end, and the transition that has ended it.
+        case pastSuspicion(TransitionMessage, end: TransitionMessage)
         /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
         case pauses([NodeIdentity: Incident.Pause], Timestamp)
         /// The present labels of some nodes.
@@ -215,6 +217,9 @@ package struct IncidentTracker: Sendable {
                 applyToDroppedNode(event, at: now)
                 applyRun(event, at: now)
             }
+        case .pastSuspicion(let begin, let end):
+            guard hasSnapshot, let suspicion = NodeVerdict(begin), let trust = NodeVerdict(end) else { return }
+            troubles.set(past: suspicion, endedBy: trust, followsFirstLevel: level != firstLevel, at: now)
         case .pauses(let all, let time): troubles.replacePauses(all, at: Moment(now: now, time: time))
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }

@@ -106,6 +106,20 @@ struct NodeTroubles: Sendable {
         }
     }
 
+    /// Goes through a suspicion that is over. It lasts as long as it did, or until people are told of it.
+    mutating func set(past suspicion: NodeVerdict, endedBy trust: NodeVerdict, followsFirstLevel: Bool, at now: Instant)
+    {
+        let node = suspicion.node
+        guard self[node]?.isSuspected == false, pauses[node] == nil else { return }
+        set(suspicion, followsFirstLevel: followsFirstLevel, at: now)
+        let length = Duration.nanoseconds(
+            trust.since.unixNanoseconds.subtractingSaturated(suspicion.since.unixNanoseconds))
+        let end = now + min(length, settings.after(for: node) + IncidentTiming.grace)
+        let endOfHang = timeToCount(trust, at: now).flatMap { $0 == Self.afterNextSuccess ? nil : $0 }
+        deferredTrust[node] = trust
+        trustTimers[node] = max(end, endOfHang ?? end)
+    }
+
     private mutating func apply(
         _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason, at now: Instant
     ) {

@@ -24,6 +24,7 @@ package struct Job: Hashable, Sendable {
     package private(set) var due: Int64?
     private(set) var margin: Int64 = 0
     private(set) var open = OpenRuns()
+    private(set) var finished = FinishedRuns()
     /// Whether a run has failed since the last successful one.
     package private(set) var hasFailed = false
     package private(set) var hasSucceeded = false
@@ -174,9 +175,23 @@ package struct Job: Hashable, Sendable {
         updateDeadlinesOfRuns()
     }
 
+    /// - Returns: How long the run took; nil if it was not open.
+    private mutating func endRun(_ id: UInt64?, at now: Int64) -> Int64? {
+        finished.insert(id, at: now)
+        return open.end(id, at: now)
+    }
+
+    /// A later run has ended already, and decides about the job. So this one is only closed and logged.
+    mutating func endOvertakenRun(_ details: PingDetails, as status: JobRun.Status, at time: Int64) {
+        guard !finished.contains(details.runID, at: time) else { return }
+        finished.insert(details.runID, at: time)
+        _ = open.remove { $0.id != nil && $0.id == details.runID }
+        log.insert(JobRun(time: time, status: status, reason: details.reason, output: details.output))
+    }
+
     /// The due time stays, so that later levels escalate if the job goes on failing.
     mutating func fail(_ details: PingDetails, at now: Int64) {
-        let duration = open.end(details.runID, at: now)
+        let duration = endRun(details.runID, at: now)
         announce(details.terms, at: now)
         log.append(
             JobRun(time: now, duration: duration, status: .failed, reason: details.reason, output: details.output))
@@ -191,7 +206,7 @@ package struct Job: Hashable, Sendable {
 
     /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
     mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {
-        let duration = open.end(details.runID, at: now)
+        let duration = endRun(details.runID, at: now)
         // An overdue run was reported, unless the job is paused. In both cases, this success ends the trouble.
         abandonRuns { $0.deadline < now }
         let gap = max(0, now.subtractingSaturated(since))
@@ -348,6 +363,11 @@ package struct Job: Hashable, Sendable {
 
 extension Job: BinaryCodable {
     package func write(to writer: inout BinaryWriter) {
+        writeInSharedLayout(to: &writer)
+        writer.write(finished)
+    }
+
+    func writeInSharedLayout(to writer: inout BinaryWriter) {
         for time in [since, margin, postponement] { writer.write(time) }
         writer.write(due)
         writer.write(period)
@@ -387,6 +407,7 @@ extension Job: BinaryCodable {
         durations = try reader.state()
         rests = try reader.state()
         log = try reader.state()
+        if reader.layout >= JobLayout.finishedRuns { finished = try reader.state() }
     }
 
     /// A job of version 0.3.0 keeps its timeout until its next run. It had no times of its own, so they count from zero until `place`.

@@ -3,4 +3,6 @@ package enum JobLayout {
     package static let first: UInt32 = 6
     /// A job has several open runs, each with its identifier.
     package static let runs: UInt32 = 10
+    /// A job remembers the identifiers of the runs that have ended.
+    static let finishedRuns: UInt32 = 13
 }

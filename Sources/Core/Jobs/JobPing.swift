@@ -14,6 +14,8 @@ package struct JobPing: Hashable, Sendable {
     package let report: Report
     package let key: NodeKey
     package var details: PingDetails
+    /// For how long it has waited since it was sent, in nanoseconds. That is long if the detector was stalled.
+    package var age: Int64 = 0
 
     package init(_ report: Report, of key: NodeKey, _ details: PingDetails = PingDetails()) {
         self.report = report
@@ -39,6 +41,7 @@ extension JobPing: BinaryCodable {
         writer.write(key)
         writer.write(details)
         writer.write(report.rawValue)
+        writer.write(age)
     }
 
     package init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -48,18 +51,39 @@ extension JobPing: BinaryCodable {
             throw CorruptData("a ping has an unknown report")
         }
         self.report = report
+        age = try reader.integer(in: 0...(.max))
     }
 }
 
 extension Job {
+    /// The system measures the age of a ping in ticks of some milliseconds, so pings that are closer than this have no known order.
+    private static let precisionOfAge: Int64 = 50_000_000  // ns
+
+    /// Whether the job has said something newer: a run has ended after the ping was sent, or the ping starts a run that is over.
+    package func isOutdated(_ ping: JobPing, at now: Int64) -> Bool {
+        if ping.report == .started, finished.contains(ping.details.runID, at: now) { return true }
+        // An end in the future is from before the clock was set back.
+        guard let lastEnd = log.lastEnd, lastEnd <= now else { return false }
+        return now.subtractingSaturated(ping.age) < lastEnd.subtractingSaturated(Self.precisionOfAge)
+    }
+
+    /// A run ends when its ping was sent. But it starts only now, because a job waits for the answer before it begins its work.
+    ///
     /// - Parameter isDisturbed: Whether the time since the last success had a pause or a goodbye, so that it teaches nothing.
     /// - Returns: What a successful run has shown.
     @discardableResult
     package mutating func apply(_ ping: JobPing, at now: Int64, isDisturbed: Bool = false) -> JobFinding? {
+        let sent = now.subtractingSaturated(ping.age)
+        guard !isOutdated(ping, at: now) else {
+            if ping.report == .succeeded { endOvertakenRun(ping.details, as: .succeeded, at: sent) }
+            if ping.report == .failed { endOvertakenRun(ping.details, as: .failed, at: sent) }
+            return nil
+        }
+        let end = max(sent, min(log.lastEnd ?? sent, now))
         switch ping.report {
-        case .succeeded: return succeed(ping.details, at: now, isDisturbed: isDisturbed)
+        case .succeeded: return succeed(ping.details, at: end, isDisturbed: isDisturbed)
         case .started: start(ping.details, at: now)
-        case .failed: fail(ping.details, at: now)
+        case .failed: fail(ping.details, at: end)
         case .leaving: leave()
         }
         return nil

@@ -30,6 +30,15 @@ struct RunLog: Hashable, Sendable {
     /// Of all runs together.
     static let maxOutputBytes = 4096
 
+    /// When the last run ended; nil if none has.
+    var lastEnd: Int64? { runs.last { $0.status != .unfinished }?.time }
+
+    /// Adds a run that later runs have overtaken.
+    mutating func insert(_ run: JobRun) {
+        runs.insert(run, at: runs.firstIndex { $0.time > run.time } ?? runs.endIndex)
+        append(runs.removeLast())
+    }
+
     mutating func append(_ run: JobRun) {
         runs = (runs + [run]).suffix(Self.maxRuns)
         // The output of failed runs is kept longest.

@@ -80,13 +80,14 @@ extension SharedJob: BinaryCodable {
         isSuspected = try reader.bool()
     }
 
-    /// The layout in which jobs changed last. With a later number, the older detectors of a cluster would refuse the same bytes.
+    /// The older detectors of a cluster would refuse a later layout. This one lacks only the identifiers of finished runs.
     package static let layout = JobLayout.runs
 
     /// In the layout `SharedJob.layout`.
     package var bytes: [UInt8] {
         var writer = BinaryWriter()
-        write(to: &writer)
+        job.writeInSharedLayout(to: &writer)
+        writer.write(isSuspected)
         return writer.bytes
     }
 }

@@ -76,7 +76,8 @@ package final class HTTPServer: Sendable {
                 let response =
                     if let url {
                         await pings.response(
-                            to: request.head, at: url, body: body, from: channel.remoteAddress?.ipAddress)
+                            to: request.head, at: url, body: body, age: await channel.timeSinceLastByte,
+                            from: channel.remoteAddress?.ipAddress)
                     } else {
                         await routes.response(to: request.head, body: body, on: channel)
                     }
@@ -101,6 +102,20 @@ package final class HTTPServer: Sendable {
     package func drain() { detector.state.withLock { $0.phase = .draining } }
     /// Closes the port, without waiting for clients.
     package func stop() { task.cancel() }
+}
+
+extension Channel {
+    /// The system knows when a request has arrived, even if this process was frozen then.
+    fileprivate var timeSinceLastByte: Duration {
+        get async {
+            #if os(Linux)
+                let info = try? await (self as? any SocketOptionProvider)?.getTCPInfo().get()
+                return .milliseconds(info?.tcpi_last_data_recv ?? 0)
+            #else
+                return .zero
+            #endif
+        }
+    }
 }
 
 extension HTTPRequest {

@@ -195,5 +195,6 @@ package final class DetectorService: Service {
         incidents.stop()
         stopPublisher.signal()
         publisher.join()
+        monitor.links.pings.close()
     }
 }

@@ -139,9 +139,9 @@ package final class AccessControl: Sendable {
     }
 
     /// Where this detector can send to another one of its cluster that has this `listen`.
-    package func endpoint(ofDetectorAt address: String) -> Endpoint? {
+    package func endpoint(_ socket: DetectorSocket, ofDetectorAt address: String) -> Endpoint? {
         guard settings.listen != nil, let listenKey else { return nil }
-        return DetectorAddress(address)?.endpoint(.heartbeats).with(.keys(listenKey, server: listenKey.publicKey))
+        return DetectorAddress(address)?.endpoint(socket).with(.keys(listenKey, server: listenKey.publicKey))
     }
 
     /// Reads the role files now.

@@ -15,10 +15,11 @@ package struct AccessRules: Sendable {
 
         package var isInvited: Bool { name.hasPrefix("\(InvitedKeys.marker) ") }
 
-        /// Stands for the other detectors of a cluster, which have the key of this one, and may pass pings on.
+        /// Stands for the other detectors of a cluster, which have the key of this one, and may pass pings on and ask for its status.
         package static let cluster = {
             var holder = Holder(name: "cluster")
             holder.rights.nodes = (try? [NodePattern("*")]) ?? []
+            holder.rights.requests = [.read]
             return holder
         }()
 

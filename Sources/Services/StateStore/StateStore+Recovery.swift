@@ -134,7 +134,8 @@ private struct StoreRecovery {
                     let place = try Repair.run(
                         in: folder, keepsRows: attempt == 1, history: history, at: unixMilliseconds)
                     warnings.append(
-                        "\(folder.database) was damaged (\(damage)): repaired it, and kept the old file as \(place)")
+                        "\(folder.database) was damaged (\(damage)): continues with what could be read of it, and has kept the old file as \(place)"
+                    )
                 }
                 var recovery = try StoreRecovery(of: folder, history: history, boot: boot, at: unixMilliseconds)
                 recovery.found.warnings += warnings

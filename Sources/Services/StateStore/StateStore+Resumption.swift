@@ -32,8 +32,8 @@ extension StateStore {
     }
 
     private func openForResumption(at unixMilliseconds: UInt64) throws -> StoreDatabase {
-        let wasDamaged = if case .damaged = loss { true } else { false }
-        let opened = try StoreDatabase(folder.database, needsCheck: wasDamaged)
+        let opened = try StoreDatabase(folder.database, needsCheck: false)
+        if case .damaged = loss { try opened.read(StoreDatabase.checkCompletely) }
         try opened.finishCheckpoint(toleratingPages: 0)
         try opened.makeRoom(in: folder, keeping: historyBounds, at: unixMilliseconds)
         let journal = try EventJournal(folder.journal, in: folder.path)

@@ -149,6 +149,7 @@ package final class StateStore: Sendable {
     package func storeNextPage() throws(StoreError) {
         try perform { file in
             guard let (page, last) = backlog.withLock({ $0.dequeuePage() }) else { return }
+            defer { page.complete() }
             while try moveRecords(through: last, to: file) {}
             try file.store(page)
         }
@@ -222,7 +223,7 @@ extension StoreDatabase {
                 }
             }
         case .observed(let time): try write { try $0.put(StoredNumber(UInt64(clamping: time)), into: "observed") }
-        case .holding: break
+        case .completion: break
         case .group(let group): try write { try $0.put(group, into: "group_learned") }
         case .formerGroup(let name):
             try write {

@@ -10,8 +10,11 @@ package enum StoredPage: Sendable {
     case formerGroup(String)
     /// The pages before it have all that a restart needs of the time up to then, in Unix nanoseconds.
     case observed(until: Int64)
-    /// Stores nothing. The value is released once the pages before it are stored, or lost.
-    case holding(any Sendable)
+    /// Stores nothing. It is called once the pages before it are stored, or lost, and must not use the state store.
+    case completion(@Sendable () -> Void)
+
+    /// The page is stored, or lost.
+    package func complete() { if case .completion(let action) = self { action() } }
 }
 
 /// What the tables lack: records, which are in the journal, and pages of learned state, which are only in memory.
@@ -60,7 +63,7 @@ struct StoreBacklog {
         if !forgotten.isEmpty { removeFromPages(forgotten) }
     }
 
-    mutating func append(_ page: StoredPage) { if loss == nil { pages.append(page) } }
+    mutating func append(_ page: StoredPage) { if loss == nil { pages.append(page) } else { page.complete() } }
 
     private mutating func removeFromPages(_ forgotten: Set<NodeKey>) {
         for index in pages.indices {
@@ -72,7 +75,8 @@ struct StoreBacklog {
 
     /// - Returns: The first error, which is the reason for all later ones.
     mutating func noteLoss(_ error: StoreError) -> StoreError {
-        (loss, pages) = (loss ?? error, [])
+        loss = loss ?? error
+        for page in exchange(&pages, with: []) { page.complete() }
         return loss ?? error
     }
 

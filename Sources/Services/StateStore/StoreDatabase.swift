@@ -79,6 +79,13 @@ final class StoreDatabase: Sendable {
         try database.checkRows(of: Schema.tables(in: database).filter { isThorough || $0 != "history" })
     }
 
+    /// Also compares each index with its table, which takes several times as long as `check`.
+    static func checkCompletely(_ database: Database) throws {
+        let verdict = try database.text(of: "PRAGMA integrity_check(1)")
+        guard verdict == "ok" else { throw StoreDamage(verdict ?? "the integrity check gave no result") }
+        try database.checkRows(of: Schema.tables(in: database))
+    }
+
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result { try database.read(body) }
 
     /// Runs `body` in one transaction, all or nothing.

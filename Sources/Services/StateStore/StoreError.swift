@@ -77,7 +77,7 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             return
         }
         if StoreDamage.isProven(by: error) {
-            self = .damaged(file: file, reason: "\(error)")
+            self = .damaged(file: file, reason: String("\(error)".split(separator: "\n").last ?? ""))
             return
         }
         self =
@@ -86,9 +86,10 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             case SQLITE_READONLY, SQLITE_CANTOPEN, SQLITE_PERM, SQLITE_AUTH:
                 .unusable(folder: folder, reason: "cannot open \(file) for writing")
             case SQLITE_FULL: .lost(file: file, reason: Self.fullDisk)
+            case SQLITE_IOERR where Self.isDiskFull(at: folder): .lost(file: file, reason: Self.fullDisk)
             case SQLITE_BUSY, SQLITE_LOCKED: .lost(file: file, reason: "another program has locked it")
             case SQLITE_IOERR: .lost(file: file, reason: "the disk failed or is full (\(error))")
-            default: .lost(file: file, reason: "it may be damaged, which only a restart mends (\(error))")
+            default: .lost(file: file, reason: "it may be damaged (\(error))")
             }
     }
 }

@@ -52,7 +52,7 @@ extension Detector {
         _ identity: NodeIdentity, key: NodeKey, bytes: [UInt8]?, version: String = Model.persistedVersion,
         verdicts: [Verdict?], logged: [Verdict?]? = nil, last: Verdict? = nil, incarnation: UInt32,
         life: (number: UInt32, restarts: UInt32) = (0, 0), lastHeard: Instant? = nil, persistedArrival: Instant? = nil,
-        observedUntil: Instant? = nil, isExpected: Bool = false, soonest: Instant, latest: Instant,
+        observedUntil: Instant? = nil, isExpected: Bool = false, isJob: Bool = false, soonest: Instant, latest: Instant,
         timeouts: @autoclosure () -> [Int64?] = [],
         at now: Instant, into events: inout [Event]
     ) -> Bool {
@@ -63,7 +63,7 @@ extension Detector {
             slot: slot, verdicts: verdicts, logged: logged ?? verdicts, last: last, incarnation: incarnation,
             life: life, lastHeard: lastHeard,
             persistedArrival: persistedArrival, observedUntil: min(now, observedUntil ?? .earliest),
-            isExpected: isExpected, soonest: soonest, latest: latest, now: now,
+            isExpected: isExpected, isJob: isJob, soonest: soonest, latest: latest, now: now,
             learner: learner)
         let wasRead = node.restore(bytes, of: version, timeouts: timeouts, in: &nodes, clocks: &clocks, into: &events)
         budgets.restore(slot, in: nodes)

@@ -24,6 +24,8 @@ struct Restoration<Model: ArrivalModel> {
     let observedUntil: Instant
     /// Whether this run expects the node.
     let isExpected: Bool
+    /// Whether it was published as a job. Without its learned state, it then waits for its next run, and not for a heartbeat.
+    let isJob: Bool
     /// The instant by which the node can have reconnected.
     let soonest: Instant
     /// A node without learned state must be heard by then.
@@ -76,6 +78,7 @@ struct Restoration<Model: ArrivalModel> {
                 if !nodes.followsJob(slot) { resume(countdown, stopped: stopped, &silence, in: nodes) }
             }
         }
+        if isJob, stored == nil { jobs.beginJob(slot, in: &nodes, at: now) }
         _ = jobs.configure(slot, in: &nodes, at: soonest)
         let expiries = dateSuspicions(in: &silence, nodes: nodes)
         clocks.restored(slot, silence, zero: soonest, expiries: expiries, in: nodes)

@@ -31,7 +31,7 @@ package enum StateLayout {
     static let contract: UInt32 = 11
     /// Version 12, of program version 0.6.0: the absence that a goodbye has announced, and permanent groups.
     static let absences: UInt32 = 12
-    /// Version 13: the adaptive model has one histogram. `FormerModel` reads the models of all earlier versions.
+    /// Version 13: the adaptive model has one histogram, and a job knows its finished runs. `FormerModel` reads the models of all earlier versions.
     static let oneHistogram: UInt32 = 13
     package static let current = oneHistogram
 

@@ -87,7 +87,8 @@ struct HistoryCommand: ParsableCommand {
         }
         if isMemoryOnly {
             Console.note(
-                "the detector runs without --state, so it has only its last events, and none from before its start")
+                "the detector runs without --state, or its state store does not work, so these are only its last events"
+            )
         }
     }
 

@@ -95,7 +95,7 @@ private struct Acknowledged<Answer: Codable & Sendable>: Codable, Sendable {
     func warnUnlessPersisted() {
         guard !isPersisted else { return }
         Console.warn(
-            "the change is in effect, but not saved: a restart undoes it until the state store works again ('phi status' says why)"
+            "the change is in effect, but not saved yet: it is lost if the detector restarts before the state store works again ('phi status' says why)"
         )
     }
 }

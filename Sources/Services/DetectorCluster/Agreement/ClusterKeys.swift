@@ -6,7 +6,8 @@ struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
         case definition, formerLife, sender, alerts
-        case member(String), report(String), olderPings(String), runs(NodeIdentity), record(SharedRecord.Name)
+        case member(String), stop(String), report(String), olderPings(String), runs(NodeIdentity), record(
+            SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
@@ -21,6 +22,7 @@ struct ClusterKeys: Sendable {
     var incidents: String { prefix + "incidents" }
     var alerts: String { prefix + "alerts" }
     func member(_ name: String) -> String { "\(prefix)members/\(name)" }
+    func stop(of detector: String) -> String { "\(prefix)stopped/\(detector)" }
     func record(_ name: SharedRecord.Name) -> String { prefix + name.key }
     var detectors: KeyRange { .below(prefix + "detectors/") }
     func detector(_ name: String) -> String { detectors.start + name }
@@ -67,6 +69,7 @@ struct ClusterKeys: Sendable {
         case ("sender", 1): .sender
         case ("alerts", 1): .alerts
         case ("members", 2): .member(parts[1])
+        case ("stopped", 2): .stop(parts[1])
         case ("pings", 2): .olderPings(parts[1])
         case ("reports", 2): .report(parts[1])
         case ("runs", 4): node.map(Meaning.runs)

@@ -8,7 +8,8 @@ extension ClusterMember {
     /// Starts that a record keeps.
     private static var maxFormer: Int { 4 }
 
-    private static var timeToShareJobs: Duration { .seconds(8) }
+    /// When etcd is back, all detectors have written the pings that they have kept within this time.
+    static var timeToShareJobs: Duration { .seconds(8) }
 
     /// Nil if the keys are as they should be, or if another detector has to change them.
     mutating func writes(

@@ -76,7 +76,7 @@ struct ClusterMember: Sendable {
                 receive(event, at: nil)
                 table.note(own: event, at: now)
             }
-        case .pauses(let rule): table.pauses.rule = rule
+        case .pauses(let plan): table.follow(plan)
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
         default: break
@@ -86,7 +86,7 @@ struct ClusterMember: Sendable {
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
         guard let node = event.node else { return }
         if let notice = NodeNotice(event) {
-            if notice.change == .relabelled { table[own: node]?.labels = event.labels }
+            if notice.change == .relabelled { table[own: node]?.apply(relabelling: notice) }
             return notices.append(notice)
         }
         guard isWatched(node) else { return }
@@ -177,7 +177,9 @@ struct ClusterMember: Sendable {
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
-            case .definition, .formerLife, .hold, .record, .member, .sender, .alerts, .report, .olderPings, .runs: break
+            case .definition, .formerLife, .hold, .record, .member, .stop, .sender, .alerts, .report, .olderPings,
+                .runs:
+                break
             }
         }
         if detectorsChanged { followDetectors(at: now) }

@@ -54,8 +54,8 @@ struct Registration: Codable, Hashable, Sendable {
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
     /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
-    /// With version 2, a detector knows neither `runs` nor `reports`.
-    var version: Int? = 3
+    /// With version 2, a detector knows neither `runs` nor `reports`. Before version 4, it does not tell the others its status.
+    var version: Int? = 4
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
     /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
@@ -78,9 +78,11 @@ struct MemberReport: Codable, Hashable, Sendable {
     var hasReceivers: Bool
     var problems: [String]
     var warning: String?
+    /// What keeps the detector from doing all its work, such as a full disk. Nil before release 0.7.0.
+    var troubles: [String]?
 
     private enum CodingKeys: String, CodingKey {
-        case clock, problems, warning
+        case clock, problems, warning, troubles
         case hasReceivers = "has_receivers"
     }
 }

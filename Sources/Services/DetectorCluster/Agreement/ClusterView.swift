@@ -27,6 +27,8 @@ struct ClusterView: Sendable {
     private(set) var records: [SharedRecord.Name: KeyVersion] = [:]
     /// The detectors that should be registered, each with the address of its `listen`, or an empty text.
     private(set) var members: [String: String] = [:]
+    /// When detectors have stopped cleanly, in Unix nanoseconds.
+    private(set) var stops: [String: Int64] = [:]
     private(set) var reports: [String: MemberReport] = [:]
     /// The keys with the pings of each job, in the order of their revisions.
     private(set) var runs: [NodeIdentity: [KeyVersion]] = [:]
@@ -126,6 +128,7 @@ struct ClusterView: Sendable {
             change(GroupName(node.group)) { $0.present[node] = exists ? Stored(version) : nil }
         case .record(let name): records[name] = exists ? version : nil
         case .member(let name): members[name] = exists ? Stored<String>(version).value ?? "" : nil
+        case .stop(let name): stops[name] = Stored(version).value
         case .report(let name): reports[name] = Stored(version).value
         case .runs(let node):
             let others = (runs[node] ?? []).filter { $0.key != version.key }

@@ -173,16 +173,14 @@ final class EtcdClient: ClusterStore {
         return try query(request).kvs?.first?.revision.value
     }
 
-    /// From the member's metrics, since its API names the quota only from version 3.6 on. Nil if they cannot be read.
-    func usedShareOfQuota() -> Double? {
-        let lines = send("metrics", body: nil, within: .seconds(1)).received.split(separator: UInt8(ascii: "\n"))
-        func value(_ name: String) -> Double? {
-            lines.first { $0.starts(with: name.utf8) }.flatMap {
-                Double(String(decoding: $0.dropFirst(name.utf8.count), as: UTF8.self))
-            }
-        }
-        guard let quota = value("etcd_server_quota_backend_bytes "), quota > 0 else { return nil }
-        return value("etcd_mvcc_db_total_size_in_use_in_bytes ").map { $0 / quota }
+    /// Nil if the member's metrics cannot be read.
+    func health() -> EtcdHealth? {
+        struct MemberList: Decodable { let members: [EtcdHealth.Member] }
+        let metrics = send("metrics", body: nil, within: .seconds(1))
+        guard case .success = metrics.outcome else { return nil }
+        let list = send("v3/cluster/member/list", body: Array("{}".utf8), within: .seconds(1)).received
+        return EtcdHealth(
+            metrics: metrics.received, members: (try? WireJSON.decode(MemberList.self, from: list))?.members ?? [])
     }
 
     /// - Parameter revision: 0 is the present one.

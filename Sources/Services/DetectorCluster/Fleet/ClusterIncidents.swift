@@ -15,8 +15,6 @@ struct ClusterIncidents: Sendable {
     private var labels: [NodeIdentity: [String: String]] = [:]
     /// How nodes have left or were forgotten while the detector did not run. Its restored incidents may still have them.
     private var departures: [NodeIdentity: EventMessage] = [:]
-    /// The nodes that were paused in its earlier run, until it has caught up.
-    var restoredPauses: [NodeIdentity] = []
 
     init(level: String?) { self.level = level }
 
@@ -36,7 +34,7 @@ struct ClusterIncidents: Sendable {
         ]
     }
 
-    mutating func pass(_ changes: [FleetTable.Change], time: Timestamp, into effects: inout ClusterEffects) {
+    mutating func pass(_ changes: [FleetChange], time: Timestamp, into effects: inout ClusterEffects) {
         var logged: [EventMessage] = []
         for change in changes {
             switch change {
@@ -44,6 +42,13 @@ struct ClusterIncidents: Sendable {
             case .pause(let notice):
                 let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: time)
                 effects.incidents.append(.events([.notice(NoticeMessage(notice, at: place))]))
+            case .pastSuspicions(let all):
+                logged += all.flatMap { [.transition($0.begin), .transition($0.end)] }
+                let lengths = all.map {
+                    $0.end.place.at.unixNanoseconds.subtractingSaturated($0.begin.place.at.unixNanoseconds)
+                }
+                guard let longest = zip(all, lengths).max(by: { $0.1 < $1.1 })?.0 else { continue }
+                effects.incidents.append(.pastSuspicion(longest.begin, end: longest.end))
             case .event(let event):
                 logged.append(event)
                 if !isTracking { keep(event) }
@@ -66,16 +71,6 @@ struct ClusterIncidents: Sendable {
         }
     }
 
-    /// The detector loop tells only of the nodes that it still watches.
-    mutating func endOutdatedPauses(
-        _ table: FleetTable, at now: Instant, time: Timestamp, into effects: inout ClusterEffects
-    ) {
-        for node in exchange(&restoredPauses, with: []) {
-            guard let row = table.rows[node], table.pauses.rule(node, row.labels, now) == nil else { continue }
-            pass([.pause(NodeNotice(.resumed, node))], time: time, into: &effects)
-        }
-    }
-
     private mutating func keep(_ event: EventMessage) {
         if event.meaning == .relabelled, let node = event.node { return labels[node] = event.labels }
         if event.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {
@@ -83,20 +78,33 @@ struct ClusterIncidents: Sendable {
         }
     }
 
-    /// What keeps the cluster, or this detector, from judging.
-    static func blindness(of member: ClusterMember, _ status: ClusterStatus, isAlone: Bool) -> [IncidentTracker.Input] {
-        let consequence =
-            member.table.isolation.isCutOff
-            ? "and misses most nodes, so it may be cut off itself, and reports none of them"
-            : "and reports dead nodes by its own verdicts"
-        let alone =
-            "\(member.name) takes no part in the cluster \(status.name), \(consequence): \(status.problem ?? "it cannot catch up with etcd")"
-        guard status.scope == .cluster else { return [.blindness(.alone, isAlone ? alone : nil), .holdsOfCluster([])] }
-        let names = member.view.missingMembers
-        let missing = names.first.map {
-            "The cluster \(status.name) lacks \(names.joined(separator: ", ")): start or replace it, "
-                + "or remove it with 'etcdctl del \(member.keys.member($0))'"
+    /// What the loss of etcd means for this detector's judgement.
+    static func blindness(
+        alone member: ClusterMember, _ status: ClusterStatus, _ standing: ClusterStanding, at now: Instant
+    )
+        -> [IncidentTracker.Input]
+    {
+        guard standing.isAlone(at: now) else { return [.blindness(.alone, nil), .blindness(.cutOff, nil)] }
+        func sentence(_ consequence: String) -> String {
+            "\(member.name) takes no part in the cluster \(status.name), and \(consequence): \(status.problem ?? "it cannot catch up with etcd")"
         }
+        var alone = "reports dead nodes by its own verdicts"
+        if member.table.isolation.getsPingsSince == nil { alone += ", but missed runs only when etcd is back" }
+        if standing.isCovered(at: now) { alone = "leaves the alerts to the other detectors" }
+        var cutOff: String?
+        if member.shards.count <= UInt8.max { cutOff = "watches only the nodes of its own shards" }
+        if member.table.isolation.isCutOff {
+            cutOff = "misses most nodes, so it may be cut off itself, and reports none of them"
+        }
+        return [.blindness(.alone, sentence(cutOff ?? alone)), .blindness(.cutOff, cutOff.map(sentence))]
+    }
+
+    /// What the cluster lacks, and what keeps it from judging.
+    static func blindness(ofCluster member: ClusterMember, _ status: ClusterStatus, _ etcd: EtcdHealth, time: Timestamp)
+        -> [IncidentTracker.Input]
+    {
+        guard status.scope == .cluster else { return [.holdsOfCluster([])] }
+        let redundancy = Redundancy(view: member.view, time: time)
         let unheard = Blindness.sentence(
             undecidedOn: member.doubts.unheard.lasting,
             advice:
@@ -105,7 +113,9 @@ struct ClusterIncidents: Sendable {
         let tie = Blindness.sentence(
             undecidedOn: member.doubts.ties.lasting, advice: "the votes are even, and 'phi explain' shows them")
         return [
-            .blindness(.alone, isAlone ? alone : nil), .blindness(.missingMember, missing),
+            .blindness(.missingMember, redundancy.missingDetectors(of: status.name)),
+            .blindness(.impairedMember, redundancy.impairedDetectors),
+            .blindness(.missingEtcdMember, etcd.missingMembers),
             .blindness(.undecided, unheard ?? tie),
             .holdsOfCluster(member.view.holds.keys.sorted().map(\.heldGroup)),
         ]

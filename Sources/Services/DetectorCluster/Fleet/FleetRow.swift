@@ -19,11 +19,16 @@ struct FleetRow: Sendable {
     var own: LocalNode?
     var levels: [Level]
     /// The labels and the life of the node, as they are shown.
-    var labels: [String: String] = [:]
-    var incarnation: UInt32 = 0
-    var life: UInt32?
+    private(set) var labels: [String: String] = [:]
+    private(set) var incarnation: UInt32 = 0
+    private(set) var life: UInt32?
     /// The end of the pause that silences its suspicion.
-    var pausedUntil: Instant?
+    private(set) var pausedUntil: Instant?
+
+    init(identity: NodeIdentity, levels: [Level]) {
+        self.identity = identity
+        self.levels = levels
+    }
 
     var isShown: Bool { levels.contains { $0.shown.verdict != .new } }
     var isEmpty: Bool { own == nil && !isShown && levels.allSatisfy { $0.common.verdict == .new } }
@@ -41,6 +46,13 @@ struct FleetRow: Sendable {
         labels = present.labels ?? labels
         incarnation = present.incarnation ?? incarnation
         life = present.life ?? life
+    }
+
+    /// - Parameter pause: Nil if the node has none.
+    /// - Returns: What the incidents need to know.
+    mutating func show(_ pause: Pause?, at now: Instant) -> NodeNotice {
+        pausedUntil = pause?.until
+        return NodeNotice(pause.map { .paused($0.until - now, reason: $0.reason) } ?? .resumed, identity)
     }
 
     var shownNode: ShownNode? {
@@ -120,18 +132,22 @@ struct FleetRows: Sendable {
     subscript(node: NodeIdentity) -> FleetRow? { slot(of: node).flatMap(row) }
 
     /// Adds the row if it is missing, and removes it if nothing is left in it.
-    mutating func change(_ node: NodeIdentity, _ body: (inout FleetRow) -> Void) {
+    mutating func change<Result>(_ node: NodeIdentity, _ body: (inout FleetRow) -> Result) -> Result {
         let slot = slot(of: node) ?? add(node)
         let (piece, index) = slot.quotientAndRemainder(dividingBy: Self.pieceSize)
         var row =
             pieces[piece][index].take()
             ?? FleetRow(identity: node, levels: Array(repeating: .init(), count: levelCount))
         if row.isShown { shownCount -= 1 }
-        body(&row)
+        let result = body(&row)
         if row.isShown { shownCount += 1 }
-        guard row.isEmpty else { return pieces[piece][index] = row }
-        slots[Self.indexPiece(of: node)][node] = nil
-        freeSlots.append(slot)
+        if row.isEmpty {
+            slots[Self.indexPiece(of: node)][node] = nil
+            freeSlots.append(slot)
+        } else {
+            pieces[piece][index] = row
+        }
+        return result
     }
 
     var snapshot: ShownFleet {

@@ -12,9 +12,8 @@ import PhiIncidents
 /// 2. The cluster does not vote on a node that is still being learned. Such a node is shown as `learning`.
 /// 3. A detector is *alone* if etcd has failed it for 5 s, or has not answered for 30 s. Its suspicions, and its other verdicts that are
 ///    later than the common ones, then overrule, but not for the time before. It waits 3 s before it begins or ends a suspicion.
-///    If most nodes are suspected, or are in a group that fell silent at once, the detector is more likely cut off itself (`Isolation`).
-///    It then shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported failures, because
-///    a run that it misses may have gone to another detector.
+///    If it misses nearly all nodes, the detector is more likely cut off itself (`Isolation`). It then shows no suspicion until they have
+///    been back for 5 s. It shows a missed run only if the ping would have reached it. `UntoldRuns` finds the other bad runs later.
 /// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
 /// 5. A verdict overrules until the cluster agrees with this detector, or has had time to do so. Otherwise a dead node would seem back
 ///    for a moment. A suspicion also ends when an operator forgets the node at another detector.
@@ -25,15 +24,6 @@ import PhiIncidents
 /// For example, a node dies while etcd is away. Its own verdict becomes `suspected`, and 3 s later so does the shown one, by rule 3.
 /// When etcd is back, it still says `trusted`, which rule 5 hides. The detectors then vote, and all three verdicts agree again.
 struct FleetTable: Sendable {
-    enum Change: Sendable {
-        /// A shown verdict has changed, or a notice belongs to one.
-        case event(EventMessage)
-        /// The cluster's state repeats a shown verdict. The node may have restarted meanwhile.
-        case confirmation(EventMessage)
-        /// The pause of a suspected node has begun, changed, or ended.
-        case pause(NodeNotice)
-    }
-
     private struct Subject: Hashable, Comparable {
         let node: NodeIdentity
         let level: Int
@@ -48,7 +38,8 @@ struct FleetTable: Sendable {
     /// The cluster has this time, beyond a node's timeout, to agree with an own verdict.
     private static let timeToAgree = Duration.seconds(20)
 
-    var pauses = SuspicionPauses()
+    private var pauses = SuspicionPauses()
+    private var untold = UntoldRuns()
     /// False while the detector has yet to compare its clock. The times of its own events may be wrong until then.
     private var hasClusterTime = true
     private(set) var rows: FleetRows
@@ -68,7 +59,7 @@ struct FleetTable: Sendable {
     private var lastRestore = Instant(nanoseconds: .min)
     private var missedLabels = MissedLabels()
     private var lastAlone = Instant(nanoseconds: .min)
-    private var changes: [Change] = []
+    private var changes: [FleetChange] = []
 
     init(levels: [String]) {
         self.levels = levels
@@ -77,7 +68,10 @@ struct FleetTable: Sendable {
 
     var isAlone: Bool { isolation.isAlone }
 
-    mutating func dequeueChanges() -> [Change] { exchange(&changes, with: []) }
+    mutating func dequeueChanges() -> [FleetChange] {
+        assert(changes.agree(with: rows), "the rows own the labels and pauses that incidents and history get")
+        return exchange(&changes, with: [])
+    }
 
     var verdicts: VerdictSnapshot {
         VerdictSnapshot(firstLevel: levels[0]) { [rows, levels] name in
@@ -172,6 +166,23 @@ struct FleetTable: Sendable {
         notice.isAboutPause && notice.node.flatMap { rows[$0]?.pausedUntil } != nil
     }
 
+    mutating func follow(_ plan: ClusterLink.PlannedPauses) { pauses.plan = plan }
+
+    /// These nodes were paused in the detector's earlier run.
+    mutating func note(restoredPauses nodes: [NodeIdentity]) { pauses.restored = nodes }
+
+    /// The detector has got the pauses of its cluster. Its loop tells only of the nodes that it still watches.
+    mutating func noteCaughtUp(at now: Instant) {
+        changes += pauses.endRestored(in: &rows, at: now).map(FleetChange.pause)
+    }
+
+    mutating func dequeueJobsToReview(at now: Instant) -> [NodeIdentity] { untold.dequeueDue(at: now) }
+
+    mutating func receive(review transitions: [TransitionMessage], of node: NodeIdentity) {
+        let suspicions = untold.review(transitions, of: node, shown: self[Subject(node: node, level: 0)].shown)
+        if !suspicions.isEmpty { changes.append(.pastSuspicions(suspicions)) }
+    }
+
     var ownNodes: [NodeIdentity] { rows.all.compactMap { $0.own == nil ? nil : $0.identity } }
 
     /// - Precondition: The node's `LocalNode` has got the event.
@@ -185,7 +196,12 @@ struct FleetTable: Sendable {
         }
         self[subject].isOwnLater = true
         if change.to == .forgotten { restarts.forget(subject.node) }
+        if subject.level == 0 {
+            untold.note(own: change, of: subject.node, shown: self[subject].shown.verdict, at: now)
+        }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
+        // The next run may follow within a second.
+        if change.isJob, isAlone { consider(subject, at: now) }
         let level = self[subject]
         let isUnknown =
             knowsState && hasClusterTime && level.common.verdict == .new
@@ -210,9 +226,13 @@ struct FleetTable: Sendable {
     /// - Parameters:
     ///   - aloneSince: When the detector last knew the verdicts of its cluster; nil unless it is alone.
     ///   - holds: The groups whose suspicions the detector holds.
-    mutating func advance(aloneSince: Timestamp?, holds: [GroupName], to now: Instant, time: Timestamp) {
+    ///   - getsPingsSince: Since when the other detectors pass their pings on to this one; nil if they cannot.
+    mutating func advance(
+        aloneSince: Timestamp?, holds: [GroupName], getsPingsSince: Instant? = nil, to now: Instant, time: Timestamp
+    ) {
         if aloneSince != nil, !isAlone { findCandidates(at: now) }
         isolation.advance(aloneSince: aloneSince, holds: holds, hasNews: !candidates.isEmpty, in: rows, to: now)
+        isolation.getsPingsSince = getsPingsSince
         if isAlone { lastAlone = now }
         for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }
         for subject in candidates.keys.sorted() { consider(subject, at: now) }
@@ -240,7 +260,8 @@ struct FleetTable: Sendable {
         guard let since = candidates.removeValue(forKey: subject), let own = own(subject),
             isAlone || overruled.contains(subject)
         else { return }
-        if own.isJob, own.to == .suspected, own.cause != Evidence.Cause.failureReported.rawValue { return }
+        let lacksPing = own.isJob && own.to == .suspected && own.cause != Evidence.Cause.failureReported.rawValue
+        if lacksPing, !isolation.hasGotAllPings(since: rows[subject.node]?.own?.newsAt) { return }
         if hesitates(toShow: own, of: subject, since: since, at: now) {
             candidates[subject] = since
             return
@@ -291,9 +312,13 @@ struct FleetTable: Sendable {
         guard change.to != (before == .new ? .forgotten : before) else { return }
         var change = change
         if before != .new { change.from = before }
-        rows.change(subject.node) { $0.show(change, atLevel: subject.level) }
+        rows.change(subject.node) { row in
+            row.show(change, atLevel: subject.level)
+            change.labels = row.labels
+        }
         changes.append(.event(.transition(change)))
         guard subject.level == 0, change.to == .suspected else { return }
+        untold.noteShownSuspicion(of: subject.node)
         pauses.noteSuspicion(of: subject.node)
         updatePause(of: subject.node, at: now)
     }

@@ -3,14 +3,27 @@ import PhiHeartbeatProtocol
 
 /// How far a detector can trust its own verdicts while it has no cluster. Pure.
 ///
-/// A detector that has lost etcd and misses most nodes has probably lost its own network. It is then *cut off*.
+/// A detector that has lost etcd and misses nearly all nodes has probably lost its own network. It is then *cut off*. But if it still hears
+/// the nodes of its own failure domain, the other domains may be down, and it judges as a single detector would.
 struct Isolation: Sendable {
     /// When the detector last knew the verdicts of its cluster; nil unless it is alone.
     private(set) var aloneSince: Timestamp?
     private(set) var isCutOff = false
     private var lastCutOff = Instant(nanoseconds: .min)
 
+    /// Since when the other detectors pass their pings on to this one; nil if they cannot.
+    var getsPingsSince: Instant?
+
+    /// A detector that is cut off hears fewer than one node in so many, such as the nodes on its own machine.
+    private static let nodesPerHeardNode = 5
+
     var isAlone: Bool { aloneSince != nil }
+
+    /// Whether the ping of any run since this instant has reached this detector, even without etcd.
+    func hasGotAllPings(since instant: Instant?) -> Bool {
+        guard isAlone, let instant, let getsPingsSince else { return false }
+        return instant > max(getsPingsSince, lastCutOff + SelfObservation.reconnectionTime)
+    }
 
     /// - Parameters:
     ///   - holds: The groups whose suspicions the detector holds.
@@ -19,7 +32,7 @@ struct Isolation: Sendable {
         aloneSince: Timestamp?, holds: [GroupName], hasNews: Bool, in rows: FleetRows, to now: Instant
     ) {
         self.aloneSince = aloneSince
-        isCutOff = isAlone && (hasNews || !holds.isEmpty) && Self.missesMostNodes(in: rows, holds: holds)
+        isCutOff = isAlone && (hasNews || !holds.isEmpty) && Self.missesNearlyAllNodes(in: rows, holds: holds)
         if isCutOff { lastCutOff = now }
     }
 
@@ -47,7 +60,7 @@ struct Isolation: Sendable {
     }
 
     /// A node of a held group counts as missed. Nodes that are known to be down do not count at all.
-    private static func missesMostNodes(in rows: FleetRows, holds: [GroupName]) -> Bool {
+    private static func missesNearlyAllNodes(in rows: FleetRows, holds: [GroupName]) -> Bool {
         var missed = 0
         var heard = 0
         for row in rows.all {
@@ -61,6 +74,6 @@ struct Isolation: Sendable {
                 heard += 1
             }
         }
-        return missed > max(1, heard)
+        return missed > 1 && heard * nodesPerHeardNode < heard + missed
     }
 }

@@ -5,7 +5,8 @@ import PhiHeartbeatProtocol
 struct LocalNode: Sendable {
     /// The last one of each level.
     private(set) var transitions: [OwnTransition?]
-    var labels: [String: String] = [:]
+    /// As this detector has heard them. They are shown only when the cluster has them, or the detector is alone.
+    private(set) var labels: [String: String] = [:]
     private var incarnation: UInt32 = 0
     private var life: UInt32?
     private(set) var isHeard = false
@@ -68,6 +69,8 @@ struct LocalNode: Sendable {
         life = transition.life
         labels = transition.labels
     }
+
+    mutating func apply(relabelling notice: NodeNotice) { labels = notice.labels }
 
     /// A node that is back before its timeout stays trusted, without a transition.
     mutating func apply(restart notice: NoticeMessage) {

@@ -6,7 +6,9 @@ import PhiHeartbeatProtocol
 ///
 /// The detector loop announces only the pauses of the nodes that it watches, but the incidents need those of the whole fleet.
 struct SuspicionPauses: Sendable {
-    var rule: ClusterLink.PauseRule = { _, _, _ in nil }
+    var plan: ClusterLink.PlannedPauses?
+    /// The nodes that were paused in the detector's earlier run, until it has caught up.
+    var restored: [NodeIdentity] = []
     /// The nodes that are suspected, or still have the pause of a suspicion. They must be updated from time to time.
     private(set) var nodes: Set<NodeIdentity> = []
 
@@ -18,9 +20,15 @@ struct SuspicionPauses: Sendable {
             nodes.remove(node)
             return nil
         }
-        let pause = rule(node, row.labels, now)
-        guard pause?.until != row.pausedUntil else { return nil }
-        rows.change(node) { $0.pausedUntil = pause?.until }
-        return NodeNotice(pause.map { .paused($0.until - now, reason: $0.reason) } ?? .resumed, node)
+        let pause = plan?.pause(of: node, labels: row.labels, at: now)
+        return pause?.until == row.pausedUntil ? nil : rows.change(node) { $0.show(pause, at: now) }
+    }
+
+    /// - Returns: A notice for each restored pause that has ended while the detector was away.
+    mutating func endRestored(in rows: inout FleetRows, at now: Instant) -> [NodeNotice] {
+        exchange(&restored, with: []).compactMap { node in
+            guard let row = rows[node], plan?.pause(of: node, labels: row.labels, at: now) == nil else { return nil }
+            return rows.change(node) { $0.show(nil, at: now) }
+        }
     }
 }

@@ -71,11 +71,20 @@ extension ClusterView {
         // Usually the revision says whether a ping is new. Its time must say so in two cases: a late ping has got its revision after
         // newer pings, and a checkpoint of version 0.5 names no revision.
         let lacksMark = history.checkpoint != nil && mark == nil
+        var ordered: [OrderedPing] = []
         for entry in pings(of: node, after: firstRevision) + kept
         where entry.at > firstTime || !entry.isLate && !lacksMark {
             // A late ping goes before those that have overtaken it.
-            let place = entry.isLate ? history.pings.firstIndex { $0.time > entry.at } : nil
-            history.pings.insert(JobHistory.Entry(entry.ping, at: entry.at), at: place ?? history.pings.endIndex)
+            let place = entry.isLate ? ordered.firstIndex { $0.at > entry.at } : nil
+            ordered.insert(entry, at: place ?? ordered.endIndex)
+        }
+        history.pings = ordered.enumerated().map { index, entry in
+            guard entry.ping.report == .started, let waited = entry.waited else {
+                return JobHistory.Entry(entry.ping, at: entry.at)
+            }
+            // A job waits for the answer to its start before it begins its work.
+            let next = ordered.dropFirst(index + 1).first?.at ?? .max
+            return JobHistory.Entry(entry.ping, at: min(entry.at.addingSaturated(waited), next))
         }
         if let last = history.pings.last(where: { $0.ping.node.identity == node && !$0.ping.node.labels.isEmpty }) {
             history.node = last.ping.node

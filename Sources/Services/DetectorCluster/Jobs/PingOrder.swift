@@ -9,19 +9,31 @@ import PhiHeartbeatProtocol
 ///
 /// If etcd does not bring a ping back in time, the detector *keeps* it: it stores the ping, applies it, and sends it to the other
 /// detectors directly. It writes the ping later. All detectors then replay the job's history with that ping in its place.
+///
+/// A ping may also have waited while the detector was stalled. Its sender has then probably given up, and has sent it to another
+/// detector. So it is dropped if the cluster has got the same ping since. Otherwise it takes its place at the time when it was sent.
 struct PingOrder: Sendable {
     /// A ping that has arrived here, and that the watch has not brought yet.
     private struct Own {
         var entry: OrderedPing
         /// Nil if it has arrived in an earlier run.
         let arrival: Instant?
-        var receipt: PingReceipt?
+        var ticket: Ticket?
+        /// The earliest instant at which it may have been sent, if it has waited through a stall.
+        var waitedSince: Instant?
         var isKept = false
         /// Whether etcd has confirmed a transaction with it.
         var isWritten = false
+
+        /// For the detector, which learns the ping's age only if it is known and has been long.
+        var pending: PendingPing {
+            PendingPing(entry.ping, ticket: ticket, sentAt: entry.waited == nil ? nil : waitedSince)
+        }
     }
 
     private static let timeToOrder = Duration.seconds(2)
+    /// A shorter wait is usual on a busy machine. Clocks also differ by so much, so the revision is the better order then.
+    private static let minStall = Duration.seconds(1)
     private static let maxCount = 10_000
     /// Of a job that keeps running while etcd is away, the last runs are enough.
     private static let maxKeptOfJob = 200
@@ -38,6 +50,9 @@ struct PingOrder: Sendable {
     /// The recent pings of other detectors of which a copy may still arrive here.
     private var foreign: [NodeIdentity: [OrderedPing]] = [:]
     private var nextID: UInt64
+    /// The last time in which the detector has read no pings.
+    private var stall: ClosedRange<Instant>?
+    private var answers: [PingAnswer] = []
     /// The kept pings of each job, for the state folder.
     private(set) var kept: [NodeIdentity: [OrderedPing]] = [:]
 
@@ -68,12 +83,28 @@ struct PingOrder: Sendable {
 
     // MARK: From senders
 
+    /// The detector has read no pings in this time. ZeroMQ does not say when a ping has arrived, so the next ones may be that old.
+    mutating func noteGap(from start: Instant, to end: Instant) {
+        guard end - start >= Self.minStall else { return }
+        let earlier = stall.flatMap { $0.upperBound >= start ? $0.lowerBound : nil }
+        stall = min(earlier ?? start, start)...end
+    }
+
     mutating func receive(_ pending: PendingPing, at now: Instant, time: Timestamp) {
         let node = pending.ping.node.identity
         nextID &+= 1
-        let entry = OrderedPing(
+        var entry = OrderedPing(
             id: String(nextID, radix: 36), ping: pending.ping, at: time.unixNanoseconds,
             isBroadcast: pending.isBroadcast)
+        var waitedSince: Instant?
+        if let sentAt = pending.sentAt, now - sentAt >= Self.minStall {
+            waitedSince = sentAt
+            entry.waited = (now - sentAt).nanoseconds
+            entry.at -= (now - sentAt).nanoseconds
+            entry.isLate = true
+        } else if pending.sentAt == nil, let stall, now - stall.upperBound < Self.minStall {
+            waitedSince = stall.lowerBound
+        }
         // Without an identifier, a job may say the same again. To apply a slow copy twice does less harm than to lose that.
         let spread = entry.ping.options.runID == nil ? OrderedPing.usualSpread : OrderedPing.maxSpread
         if let index = foreign[node]?.firstIndex(where: { entry.isCopy(of: $0, within: spread) }) {
@@ -82,11 +113,11 @@ struct PingOrder: Sendable {
         }
         // The newest ping of a job matters most.
         if count >= Self.maxCount || kept(of: node).count >= Self.maxKeptOfJob { change(node, Self.dropOldRun) }
-        pending.receipt?.note(count < Self.maxCount ? .accepted : .notShared)
-        if count < Self.maxCount {
-            change(node) { $0.append(Own(entry: entry, arrival: now, receipt: pending.receipt)) }
-        }
+        guard count < Self.maxCount else { return note(pending.answer(.notShared)) }
+        change(node) { $0.append(Own(entry: entry, arrival: now, ticket: pending.ticket, waitedSince: waitedSince)) }
     }
+
+    mutating func note(_ answer: PingAnswer?) { if let answer { answers.append(answer) } }
 
     /// Makes room among the kept pings of a job.
     ///
@@ -109,19 +140,22 @@ struct PingOrder: Sendable {
         }
     }
 
-    /// Keeps the pings that cannot wait for etcd.
+    /// Keeps the pings that cannot wait for etcd, and answers the senders of those that are applied.
     mutating func advance(takesPart: Bool, to now: Instant, into effects: inout ClusterEffects) {
+        effects.pingAnswers += exchange(&answers, with: [])
         for node in fresh.sortedByName() {
             change(node) { pings in
                 for (index, ping) in pings.enumerated() where !ping.isKept {
                     guard !takesPart || now - (ping.arrival ?? now) >= Self.timeToOrder else { break }
-                    let pending = PendingPing(ping.entry.ping, receipt: pings[index].receipt.take())
+                    pings[index].ticket = nil
                     pings[index].isKept = true
                     pings[index].entry.isLate = true
-                    effects.requests.append(.ping(pending))
-                    guard !ping.entry.isBroadcast, !ping.isWritten else { continue }
+                    effects.requests.append(.ping(ping.pending))
+                    // The other detectors would take an old ping for a new one.
+                    let isOld = now - (ping.waitedSince ?? ping.arrival ?? now) >= Self.timeToOrder + Self.minStall
+                    guard !ping.entry.isBroadcast, !ping.isWritten, !isOld else { continue }
                     pings[index].entry.isBroadcast = true
-                    effects.forwardedPings.append(pending)
+                    effects.forwardedPings.append(ping.pending)
                 }
             }
         }
@@ -138,7 +172,8 @@ struct PingOrder: Sendable {
         for node in Array(own.keys) {
             change(node) { pings in
                 for (index, ping) in pings.enumerated() {
-                    pings[index].entry.at = ping.arrival?.nanoseconds.addingSaturated(offset) ?? ping.entry.at
+                    guard let arrival = ping.arrival else { continue }
+                    pings[index].entry.at = arrival.nanoseconds.addingSaturated(offset - (ping.entry.waited ?? 0))
                 }
             }
         }
@@ -146,26 +181,54 @@ struct PingOrder: Sendable {
 
     // MARK: From etcd
 
+    /// - Parameter mayApply: False if the job is going to be replayed in any case.
     /// - Returns: The pings of a key, to be applied now; nil if the job must be replayed instead.
-    mutating func receive(_ version: KeyVersion, of node: NodeIdentity, time: Timestamp) -> [PendingPing]? {
+    mutating func receive(_ version: KeyVersion, of node: NodeIdentity, mayApply: Bool = true, time: Timestamp)
+        -> [PendingPing]?
+    {
         let entries = OrderedPing.all(in: version.value).filter { $0.ping.node.identity == node }
         let isInOrder =
-            own[node]?.first?.isKept != true
+            mayApply && own[node]?.first?.isKept != true
             && entries.allSatisfy {
                 !$0.isLate && time.unixNanoseconds.subtractingSaturated($0.at) < SharedJob.maxDelay
             }
-        let pings = entries.map { PendingPing($0.ping, receipt: removeOwnCopy(of: $0, node)) }
-        return isInOrder ? pings : nil
+        let pings = entries.map { PendingPing($0.ping, ticket: removeOwnCopy(of: $0, node)) }
+        if isInOrder { return pings }
+        answers += pings.compactMap { $0.answer(.accepted) }
+        return nil
     }
 
     /// Drops the pings that etcd has, although no watch has brought them.
     mutating func removeWritten(in view: ClusterView, after revision: Int64) {
         for node in Array(own.keys) {
-            for entry in view.pings(of: node, after: revision) { _ = removeOwnCopy(of: entry, node) }
+            for entry in view.pings(of: node, after: revision) {
+                let ticket = removeOwnCopy(of: entry, node)
+                note(PendingPing(entry.ping, ticket: ticket).answer(.accepted))
+            }
         }
     }
 
-    private mutating func removeOwnCopy(of entry: OrderedPing, _ node: NodeIdentity) -> PingReceipt? {
+    /// Drops the pings that have waited through a stall, and that the cluster has got through another detector meanwhile.
+    /// - Returns: Their jobs, to which the detector may have applied them.
+    mutating func removeRepeated(in view: ClusterView) -> [NodeIdentity] {
+        let waiting = own.filter { $0.value.contains { $0.waitedSince != nil } }
+        return waiting.sortedByName().compactMap { node, pings in
+            let known = view.pings(of: node, after: 0)
+            let repeated = pings.filter { ping in
+                guard let since = ping.waitedSince, let arrival = ping.arrival else { return false }
+                let readAt = ping.entry.at + (ping.entry.waited ?? 0)
+                let sentAfter = readAt - (arrival - since).nanoseconds
+                return view.mark(of: node)?.at ?? .min > sentAfter
+                    || known.contains { $0.at >= sentAfter && $0.waited == nil && $0.saysSame(as: ping.entry) }
+            }
+            guard !repeated.isEmpty else { return nil }
+            answers += repeated.compactMap { $0.pending.answer(.accepted) }
+            change(node) { $0.removeAll { ping in repeated.contains { $0.entry.id == ping.entry.id } } }
+            return node
+        }
+    }
+
+    private mutating func removeOwnCopy(of entry: OrderedPing, _ node: NodeIdentity) -> Ticket? {
         if !entry.isBroadcast { foreign[node] = nil }
         let pings = own[node] ?? []
         guard
@@ -179,7 +242,7 @@ struct PingOrder: Sendable {
             pings.remove(at: index)
             for overtaken in 0..<index { pings[overtaken].entry.isLate = true }
         }
-        return pings[index].receipt
+        return pings[index].ticket
     }
 
     // MARK: To etcd
@@ -207,14 +270,14 @@ struct PingOrder: Sendable {
             let key = range.start + entries[0].id
             // An earlier attempt may have arrived, or another detector may have written its copy.
             var conditions: [Transaction.Condition] = [.revision(of: key, is: 0)]
-            if entries.contains(where: \.isBroadcast) {
+            if entries.contains(where: \.isBroadcast) || pings.contains(where: { $0.waitedSince != nil }) {
                 conditions += [.unchanged(range, since: view.revision), view.isUnchanged(.job(node))]
             }
             let json = OrderedPing.json(of: entries)
             bytes += json.count
             parts.append(Transaction(conditions: conditions, operations: [.put(key, json)]))
             proposed[node] = entries.map(\.id)
-            forOlderDetectors += entries.filter { !$0.isBroadcast }.map { SharedPing($0.ping) }
+            forOlderDetectors += entries.filter { !$0.isBroadcast && $0.waited == nil }.map { SharedPing($0.ping) }
         }
         guard !forOlderDetectors.isEmpty, !view.olderDetectors.isEmpty else { return parts }
         return parts + [

@@ -44,8 +44,10 @@ struct SharedPing: Codable, Hashable, Sendable {
 struct OrderedPing: Equatable, Sendable {
     let id: String
     let ping: Ping
-    /// In Unix nanoseconds, by the cluster's clock.
+    /// When it was sent, in Unix nanoseconds by the cluster's clock.
     var at: Int64
+    /// For how long it then waited for a stalled detector, in nanoseconds; nil if it did not.
+    var waited: Int64?
     /// Whether its sender had an answer before etcd had the ping, so that later pings may have overtaken it.
     var isLate = false
     /// Whether other detectors may have received it too.
@@ -57,14 +59,18 @@ struct OrderedPing: Equatable, Sendable {
 
     /// Senders do not number their pings, so a copy is known by what it says.
     func isCopy(of other: OrderedPing, within spread: Int64 = maxSpread) -> Bool {
-        isBroadcast && other.isBroadcast && at.subtractingSaturated(other.at).magnitude < spread
-            && ping.report == other.ping.report && ping.reason == other.ping.reason
+        isBroadcast && other.isBroadcast && at.subtractingSaturated(other.at).magnitude < spread && saysSame(as: other)
+    }
+
+    func saysSame(as other: OrderedPing) -> Bool {
+        ping.report == other.ping.report && ping.reason == other.ping.reason
             && ping.options.runID == other.ping.options.runID
     }
 
     private struct Value: Codable {
         let id: String
         let at: Int64
+        let waited: Int64?
         let late, broadcast: Bool?
         let ping: SharedPing
     }
@@ -72,7 +78,8 @@ struct OrderedPing: Equatable, Sendable {
     static func json(of pings: some Sequence<OrderedPing>) -> [UInt8] {
         let values = pings.map {
             Value(
-                id: $0.id, at: $0.at, late: $0.isLate ? true : nil, broadcast: $0.isBroadcast ? true : nil,
+                id: $0.id, at: $0.at, waited: $0.waited, late: $0.isLate ? true : nil,
+                broadcast: $0.isBroadcast ? true : nil,
                 ping: SharedPing($0.ping))
         }
         return (try? WireJSON.encode(values)) ?? []
@@ -84,7 +91,7 @@ struct OrderedPing: Equatable, Sendable {
         return values.compactMap { value in
             value.ping.ping.map {
                 OrderedPing(
-                    id: value.id, ping: $0, at: value.at, isLate: value.late == true,
+                    id: value.id, ping: $0, at: value.at, waited: value.waited, isLate: value.late == true,
                     isBroadcast: value.broadcast == true)
             }
         }

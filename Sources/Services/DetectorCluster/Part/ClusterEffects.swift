@@ -10,8 +10,12 @@ struct ClusterEffects: Sendable {
     var forwardedPings: [PendingPing] = []
     /// To the detector loop.
     var requests: [ClusterLink.Request] = []
+    /// Deliver each when the kept pings are stored, and its ping has had time to reach the other detectors.
+    var pingAnswers: [PingAnswer] = []
     /// They let the requests of operators go on.
-    var replies: [@Sendable () -> Void] = []
+    var answers: [ClusterLink.Answer] = []
+    /// Whether to ask the other detectors if they work with etcd.
+    var asksPeers = false
     var journal: [JournalInput] = []
     var incidents: [IncidentTracker.Input] = []
     var notices: [ServiceNotice] = []

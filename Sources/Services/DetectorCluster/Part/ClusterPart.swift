@@ -19,10 +19,9 @@ struct ClusterPart: Sendable {
         /// Why the role files cannot be shared; nil if they can.
         case accessProblem(String?)
         case etcd(EtcdNews)
+        /// Another detector has said that it works with etcd.
+        case peerWorks
     }
-
-    /// From this share of etcd's quota on, people are told.
-    private static let alarmingUsage = 0.75
 
     private(set) var member: ClusterMember
     private(set) var clock: ClusterClock
@@ -34,7 +33,7 @@ struct ClusterPart: Sendable {
     private var participation: Participation
     private var condition = ClusterLink.Condition()
     private var accessProblem: String?
-    private var usage = 0.0
+    private var etcdHealth = EtcdHealth()
     /// When it ordered the last renewal of its lease that has succeeded.
     private var renewedAt = Instant(nanoseconds: .min)
     private var now: Instant
@@ -75,6 +74,9 @@ struct ClusterPart: Sendable {
     private var mayWrite: Bool { condition.listening != .stalled }
 
     mutating func step(_ inputs: [Input], at now: Instant) -> ClusterEffects {
+        // The detector loop counts as stalled only after two seconds.
+        sharing.pings.noteGap(from: mayWrite ? self.now : self.now - .seconds(2), to: now)
+        participation.standing.advance(to: now)
         self.now = now
         for input in inputs {
             switch input {
@@ -83,6 +85,7 @@ struct ClusterPart: Sendable {
             case .machineOffset(let offset): clock.note(machineOffset: offset)
             case .accessProblem(let problem): accessProblem = problem
             case .etcd(let news): receive(news)
+            case .peerWorks: participation.standing.peerWorkedAt = now
             }
         }
         advance()
@@ -93,22 +96,27 @@ struct ClusterPart: Sendable {
         effects.requests += member.dequeueRequests()
         sharing.pings.advance(takesPart: participation.takesPart, to: now, into: &effects)
         let problem = participation.takesPart ? nil : status.problem ?? "this one has not joined its cluster yet"
-        effects.replies += contact.dequeueReplies(sharing.records, problem: problem, at: now)
+        effects.answers += contact.dequeueAnswers(sharing.records, problem: problem, at: now)
         remember()
         assert(!participation.takesPart || clock.isSettled && member.table.knowsState && sharing.mayVote)
         assert(!member.registration.isListening || sharing.mayVote, "a detector votes only after it has caught up")
         return exchange(&effects, with: ClusterEffects())
     }
 
-    /// The detector keeps the pings that wait, and leaves the alerts to its successor.
+    /// The detector keeps the pings that wait, leaves the alerts to its successor, and says that it will be back.
     mutating func stop() -> ClusterEffects {
         participation.standing.isSender = false
         sharing.pings.advance(takesPart: false, to: now, into: &effects)
+        for case .ping(let ping) in effects.requests {
+            effects.pingAnswers += ping.answer(.accepted).map { [$0] } ?? []
+        }
         remember()
+        var parts = [Transaction(operations: [.put(member.keys.stop(of: member.name), json: time.unixNanoseconds)])]
         if member.isSender, let write = sender.write(for: member, maxBytes: contact.limits.bytes, isLast: true, at: now)
         {
-            effects.orders.append(.commit(member.fenced([write]), hasSharedValues: true))
+            parts.append(write)
         }
+        if member.isRegistered { effects.orders.append(.commit(member.fenced(parts), hasSharedValues: true)) }
         return exchange(&effects, with: ClusterEffects())
     }
 
@@ -124,17 +132,18 @@ struct ClusterPart: Sendable {
                 !$0.isPassedOnByCluster && $0.kind != .incident && !member.table.announces($0)
             }
             if !notices.isEmpty { effects.incidents.append(.events(notices)) }
-        case .paused(let nodes): incidents.restoredPauses = nodes
+        case .paused(let nodes): member.table.note(restoredPauses: nodes)
+        case .reviewed(let node, let transitions): member.table.receive(review: transitions, of: node)
         case .caughtUp:
-            incidents.endOutdatedPauses(member.table, at: now, time: time, into: &effects)
+            member.table.noteCaughtUp(at: now)
+            passChanges()
             effects.journal.append(
                 .listening(since: member.registration.since.map(Timestamp.init(unixNanoseconds:)) ?? time))
         case .settings(let settings): incidents.change(settings, member.table, into: &effects)
         case .alerts(let json): sender.unsharedAlerts = json
-        case .synchronize(let proceed): contact.synchronize(proceed, at: now)
-        case .confirm(let reply): contact.confirm(reply)
-        case .votes(let node, let reply):
-            effects.replies.append { [votes = member.view.votes(on: node)] in reply(votes) }
+        case .synchronize(let ticket): contact.synchronize(ticket, at: now)
+        case .confirm(let ticket): contact.confirm(ticket)
+        case .votes(let node, let ticket): effects.answers.append(.init(to: ticket, votes: member.view.votes(on: node)))
         default: break
         }
     }
@@ -172,7 +181,7 @@ struct ClusterPart: Sendable {
             if let revision, writer == .pings { sharing.pings.noteCommit(in: revision) }
             if revision != nil, writer == .history { sharing.history.noteCommit() }
             if revision != nil, writer == .records { sharing.records.noteCommit() }
-        case .usage(let share): usage = share
+        case .health(let health): etcdHealth = health
         case .interrupted(let interruption): receive(interruption)
         }
     }
@@ -187,7 +196,7 @@ struct ClusterPart: Sendable {
             if isAway { participation.goOnAlone(because: "\(error)", into: &effects) }
             // A client waits only for three seconds.
             if case .unreachable = error.reason {
-                effects.replies += contact.dequeueReplies(sharing.records, problem: "\(error)", at: now)
+                effects.answers += contact.dequeueAnswers(sharing.records, problem: "\(error)", at: now)
             }
         }
     }
@@ -268,7 +277,13 @@ struct ClusterPart: Sendable {
         let isAlone = standing.isAlone(at: now)
         sharing.advance(isComplete: participation.takesPart && member.view.missingMembers.isEmpty, to: now, time: time)
         let aloneSince = isAlone ? clock.time(of: standing.currentAt) : nil
-        member.table.advance(aloneSince: aloneSince, holds: member.registration.holds, to: now, time: time)
+        effects.asksPeers = standing.mayBecomeAlone(at: now)
+        // A detector passes a ping on only if etcd does not take it, and only to a `listen`.
+        let getsPings = !sharing.address.isEmpty || member.view.members.count == 1
+        member.table.advance(
+            aloneSince: aloneSince, holds: member.registration.holds,
+            getsPingsSince: getsPings ? standing.peerWorkedAt : nil, to: now, time: time)
+        if participation.takesPart, now - member.connected >= ClusterMember.timeToShareJobs { reviewJobs() }
         // Labels that only this detector has heard go to etcd first.
         if participation.takesPart, member.notices.pending.isEmpty {
             member.requests += member.table.dequeueMissedLabels(at: now)
@@ -278,23 +293,39 @@ struct ClusterPart: Sendable {
             incidents.beginTracking(member.table, into: &effects)
             effects.journal.append(.listening(since: time))
         }
-        effects.incidents += ClusterIncidents.blindness(of: member, status, isAlone: isAlone)
+        effects.incidents += ClusterIncidents.blindness(alone: member, status, standing, at: now)
+        effects.incidents += ClusterIncidents.blindness(ofCluster: member, status, etcdHealth, time: time)
+        noteProblems()
+    }
 
+    private mutating func reviewJobs() {
+        for node in member.table.dequeueJobsToReview(at: now) {
+            guard let history = sharing.history(of: node, for: member, at: time) else {
+                member.table.receive(review: [], of: node)
+                continue
+            }
+            member.requests.append(.reviewRuns(history))
+        }
+    }
+
+    private mutating func noteProblems() {
         let reports = participation.takesPart ? member.view.reports.sorted { $0.key < $1.key } : []
         var problems = ownProblems + reports.filter { $0.key != member.name }.flatMap(\.value.problems)
         if participation.takesPart, let problem = member.problem { problems.append(problem) }
         if participation.takesPart, standing.isBehind(at: now) {
             problems.append("this detector gets the changes in etcd late, so its verdicts may be out of date")
         }
-        let warnings = ([member.warning] + reports.map(\.value.warning)).compactMap(\.self)
-        participation.note(problems: problems, warnings: warnings, at: now, into: &effects)
+        var warnings = [member.warning] + reports.map(\.value.warning)
+        if participation.takesPart {
+            let redundancy = Redundancy(view: member.view, time: time)
+            participation.standing.hasSoundPeers = redundancy.covers(member.name)
+            warnings += [redundancy.reboots, etcdHealth.missingMembers]
+        }
+        participation.note(problems: problems, warnings: warnings.compactMap(\.self), at: now, into: &effects)
     }
 
     private var ownProblems: [String] {
-        let quota =
-            "etcd has used over \(Int(Self.alarmingUsage * 100)) % of its quota: lower its --auto-compaction-retention, or raise its --quota-backend-bytes"
-        return [clock.problem(of: member.name), accessProblem, usage > Self.alarmingUsage ? quota : nil].compactMap(
-            \.self)
+        [clock.problem(of: member.name), accessProblem, etcdHealth.quotaProblem].compactMap(\.self)
     }
 
     private mutating func updateParticipation() {
@@ -373,7 +404,8 @@ struct ClusterPart: Sendable {
     private mutating func changedReport() -> MemberReport? {
         let report = MemberReport(
             clock: clock.reading(after: member.view.revision, at: now), hasReceivers: !condition.receivers.isEmpty,
-            problems: ownProblems + sender.problems(of: member.name), warning: sender.warning(of: member))
+            problems: ownProblems + sender.problems(of: member.name), warning: sender.warning(of: member),
+            troubles: condition.troubles)
         var stored = member.view.reports[member.name]
         stored?.clock = report.clock
         return clock.owesReading || stored != report ? report : nil

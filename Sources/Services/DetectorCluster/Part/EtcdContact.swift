@@ -12,7 +12,7 @@ struct EtcdContact: Sendable {
     private struct Command {
         let check: Int
         let since: Instant
-        let proceed: ClusterLink.Completion
+        let ticket: Ticket
     }
 
     private(set) var limits = WriteLimits()
@@ -29,7 +29,7 @@ struct EtcdContact: Sendable {
     private var provenCheck = 0
     private var nextCheck = Instant(nanoseconds: .min)
     private var commands: [Command] = []
-    private var confirmations: [ClusterLink.Completion] = []
+    private var confirmations: [Ticket] = []
 
     private static let maxWaitOfCommand = Duration.seconds(10)
     private static let maxCommands = 1000
@@ -92,32 +92,30 @@ struct EtcdContact: Sendable {
 
     // MARK: Operators
 
-    mutating func synchronize(_ proceed: @escaping ClusterLink.Completion, at now: Instant) {
-        commands.append(Command(check: lastCheck + 1, since: now, proceed: proceed))
+    mutating func synchronize(_ ticket: Ticket, at now: Instant) {
+        commands.append(Command(check: lastCheck + 1, since: now, ticket: ticket))
         nextCheck = now
     }
 
-    mutating func confirm(_ reply: @escaping ClusterLink.Completion) { confirmations.append(reply) }
+    mutating func confirm(_ ticket: Ticket) { confirmations.append(ticket) }
     mutating func noteProof(of check: EtcdOrder.Check) { provenCheck = check.number }
 
     /// - Parameter problem: Why etcd cannot be used.
-    mutating func dequeueReplies(_ records: RecordExchange, problem: String?, at now: Instant) -> [@Sendable () -> Void]
-    {
-        var replies: [@Sendable () -> Void] = []
+    mutating func dequeueAnswers(_ records: RecordExchange, problem: String?, at now: Instant) -> [ClusterLink.Answer] {
+        var answers: [ClusterLink.Answer] = []
         for command in exchange(&commands, with: []) {
             if problem == nil, command.check <= provenCheck, !records.needsCatchUp {
-                replies.append { command.proceed(nil) }
+                answers.append(.init(to: command.ticket))
             } else if problem != nil || now - command.since > Self.maxWaitOfCommand
                 || commands.count >= Self.maxCommands
             {
-                replies.append { command.proceed(problem ?? "this one is behind its cluster") }
+                answers.append(.init(to: command.ticket, problem: problem ?? "this one is behind its cluster"))
             } else {
                 commands.append(command)
             }
         }
-        guard records.isSettled || problem != nil else { return replies }
+        guard records.isSettled || problem != nil else { return answers }
         let failure = records.isSettled ? nil : problem
-        for reply in exchange(&confirmations, with: []) { replies.append { reply(failure) } }
-        return replies
+        return answers + exchange(&confirmations, with: []).map { .init(to: $0, problem: failure) }
     }
 }

@@ -15,7 +15,7 @@ struct ClusterSession<Store: ClusterStore> {
     private(set) var lease: (id: Int64, time: Duration)?
     private var nextRenewal = Instant(nanoseconds: .min)
     private var nextProbe = Instant(nanoseconds: .min)
-    private var nextUsageCheck = Instant(nanoseconds: .min)
+    private var nextHealthCheck = Instant(nanoseconds: .min)
     private var presence = PresenceLeases()
     private var lastCheck: (leases: [Int64], at: Instant)
     private var limits = WriteLimits()
@@ -30,6 +30,8 @@ struct ClusterSession<Store: ClusterStore> {
     private var misses = 0
     /// Whether a watch has stalled, and no later one has brought a change.
     private var hasStalled = false
+    /// Whether all members of etcd have failed since it last joined.
+    private var isAway = false
 
     private static var leaseSeconds: Int { 5 }
     /// Other detectors do not win so many races. The copy must be wrong.
@@ -63,7 +65,7 @@ struct ClusterSession<Store: ClusterStore> {
             if proof != nil { try follow(send) }
         } catch let error as EtcdError {
             if error.reason == .compacted { needsCopy = true }
-            let isAway = etcd.failOver()
+            isAway = etcd.failOver()
             interrupt(.failure(error, isAway: isAway), send)
             if isAway { etcd.backOff() }
         } catch {
@@ -72,11 +74,13 @@ struct ClusterSession<Store: ClusterStore> {
         }
     }
 
-    /// Ends the lease, so that the others take over at once.
+    /// Ends the lease, so that the others take over at once. The member of etcd on this machine may have stopped first.
     mutating func leave(after orders: [EtcdOrder]) {
-        guard proof != nil, let lease else { return }
-        if case .commit(let transaction, _) = orders.last { _ = try? etcd.commit(transaction) }
-        try? etcd.revoke(lease.id)
+        guard let lease, !isAway else { return }
+        repeat {
+            if case .commit(let transaction, _) = orders.last { _ = try? etcd.commit(transaction) }
+            if (try? etcd.revoke(lease.id)) != nil { return }
+        } while !etcd.failOver()
     }
 
     private mutating func interrupt(_ interruption: EtcdNews.Interruption, _ send: Send) {
@@ -125,6 +129,7 @@ struct ClusterSession<Store: ClusterStore> {
         if copy != nil { presence = PresenceLeases() }
         epoch = definition.epoch
         needsCopy = false
+        isAway = false
         isRolledBack = false
         misses = 0
         lastCheck = ([], etcd.now)
@@ -238,9 +243,9 @@ struct ClusterSession<Store: ClusterStore> {
         let (version, present) = try etcd.read(keys.lastWriter, at: 0)
         proof?.expect(version?.revision ?? 0, for: check, present: present, at: etcd.now)
         send(.renewed(check))
-        if etcd.now >= nextUsageCheck {
-            nextUsageCheck = etcd.now + .seconds(30)
-            if let share = etcd.usedShareOfQuota() { send(.usage(share)) }
+        if etcd.now >= nextHealthCheck {
+            nextHealthCheck = etcd.now + .seconds(15)
+            if let health = etcd.health() { send(.health(health)) }
         }
         lastCheck = (check.presenceLeases, etcd.now)
     }

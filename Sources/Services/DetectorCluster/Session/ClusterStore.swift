@@ -16,7 +16,7 @@ protocol ClusterStore: AnyObject {
         _ range: KeyRange, after revision: Int64, upTo end: Int64, inPages receive: ([KeyVersion]) throws -> Void)
         throws
     func revoke(_ lease: Int64) throws(EtcdError)
-    func usedShareOfQuota() -> Double?
+    func health() -> EtcdHealth?
 
     func connect() throws(EtcdError)
     func stopWatching()

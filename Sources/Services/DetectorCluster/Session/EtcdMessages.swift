@@ -51,8 +51,7 @@ enum EtcdNews: Sendable {
     case current(EtcdOrder.Check, revision: Int64)
     /// The revision is nil if the transaction had no effect.
     case committed(revision: Int64?, WriteLimits)
-    /// How much of its quota etcd uses, from 0 to 1.
-    case usage(Double)
+    case health(EtcdHealth)
     case interrupted(Interruption)
 
     enum Interruption: Sendable {

@@ -15,7 +15,7 @@ struct ClusterSharing: Sendable {
     private var checkpoints = JobCheckpoints()
     var history = SharedHistory()
     /// The address of the detector's `listen`; empty without one.
-    private let address: String
+    let address: String
     /// The last notice about each node's pause, until the detector has caught up.
     private var earlyPauses: [NodeIdentity: EventMessage] = [:]
     private var watchedShards: Set<UInt8> = []
@@ -43,6 +43,7 @@ struct ClusterSharing: Sendable {
                 history.append(.notice(notice), of: member)
             }
         case .ping(let ping): pings.receive(ping, at: now, time: time)
+        case .applied(let answer): pings.note(answer)
         case .jobChanged(let node, let isGone):
             if !isGone || member.view.hasJob(node) { checkpoints.noteChange(of: node, isGone: isGone, at: now) }
         case .job(let node, let record): checkpoints.note(record, of: node)
@@ -66,6 +67,9 @@ struct ClusterSharing: Sendable {
     mutating func update(_ member: inout ClusterMember, started: Timestamp, at now: Instant, time: Timestamp) {
         let shards = member.shards.all ?? []
         if shards != watchedShards, !shards.isSubset(of: exchange(&watchedShards, with: shards)) { records.noteGap() }
+        for node in pings.removeRepeated(in: member.view) where !records.needsCatchUp {
+            member.requests += history(of: node, for: member, at: time).map { [.replay($0)] } ?? []
+        }
         if records.isCaughtUp { member.requests += checkpoints.requests(for: member, pings, at: now) }
         guard records.needsCatchUp, member.isRegistered else { return }
 
@@ -76,7 +80,7 @@ struct ClusterSharing: Sendable {
         member.registration.since = min(since, started.unixNanoseconds)
         var state = records.catchUp(with: view, as: member.name, listeningSince: since)
         for node in view.jobs.union(pings.jobs).sortedByName() where member.isWatched(node) {
-            let history = view.history(of: node, kept: pings.kept(of: node), at: time)
+            let history = history(of: node, for: member, at: time)
             if let history { state.jobs.append(history) }
             checkpoints.examineSoon(node)
             if history == nil || view.hasLeft(node) && view.nodes[node] == nil {
@@ -84,6 +88,11 @@ struct ClusterSharing: Sendable {
             }
         }
         member.requests.append(.catchUp(state))
+    }
+
+    /// Nil if the detector does not watch the job, or nothing has happened to it.
+    func history(of node: NodeIdentity, for member: ClusterMember, at time: Timestamp) -> JobHistory? {
+        member.isWatched(node) ? member.view.history(of: node, kept: pings.kept(of: node), at: time) : nil
     }
 
     /// Call it about once a second.
@@ -121,7 +130,8 @@ struct ClusterSharing: Sendable {
             switch meaning {
             case .runs(let node) where version.value != nil:
                 checkpoints.examineSoon(node)
-                guard let next = pings.receive(version, of: node, time: time), !replayed.contains(node) else {
+                let mayApply = !replayed.contains(node) && !records.needsCatchUp
+                guard let next = pings.receive(version, of: node, mayApply: mayApply, time: time) else {
                     replayed.insert(node)
                     continue
                 }
@@ -153,10 +163,8 @@ struct ClusterSharing: Sendable {
         }
         guard !records.needsCatchUp else { return }
         if !adopted.isEmpty { requests.append(.adopt(adopted)) }
-        for node in replayed.union(returned).sortedByName() where member.isWatched(node) {
-            if let history = member.view.history(of: node, kept: pings.kept(of: node), at: time) {
-                requests.append(.replay(history))
-            }
+        for node in replayed.union(returned).sortedByName() {
+            if let history = history(of: node, for: member, at: time) { requests.append(.replay(history)) }
         }
         member.requests += requests
     }
@@ -184,7 +192,9 @@ struct ClusterSharing: Sendable {
             ]
         }
         let areEnough = view.detectors.count >= max(Self.enoughDetectors, view.definition.value?.replicas ?? 0)
-        return areEnough ? missing.map { Transaction(operations: [$0]) } : []
+        let pastStops = view.stops.keys.sorted().filter { $0 == member.name || view.members[$0] == nil }
+        let deletions = (areEnough ? missing : []) + pastStops.map { .delete(view.keys.stop(of: $0)) }
+        return deletions.map { Transaction(operations: [$0]) }
     }
 }
 

@@ -4,7 +4,9 @@ import PhiConfiguration
 import PhiDetectorService
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiInvitations
 import PhiReceivingService
+import PhiZeroMQ
 
 /// The thread that runs a `ClusterPart`: it brings the inputs, and carries out the effects. It never waits for etcd.
 struct ClusterRun: ~Copyable {
@@ -15,12 +17,16 @@ struct ClusterRun: ~Copyable {
     private var loop: EventLoop
     private var files: ClusterFiles
     private var roles: SharedAccess?
-    private var forwarder: PingForwarder
-    /// Their senders get an answer when the kept pings are stored.
-    private var unstoredPings: [PendingPing] = []
+    private let peers: PeerRun
+    private let access: AccessControl
+    /// The other detectors that an earlier run knew. They count until this run has read etcd.
+    private let formerAddresses: [String]
+    private var forwarder = PingForwarder()
+    private var undeliveredAnswers: [PingAnswer] = []
 
     init(
-        _ link: ClusterLink, _ etcd: EtcdRun.Mailboxes, _ files: ClusterFiles, _ configuration: ServiceConfiguration,
+        _ link: ClusterLink, _ etcd: EtcdRun.Mailboxes, _ peers: PeerRun, _ files: ClusterFiles,
+        _ configuration: ServiceConfiguration,
         access: AccessControl,
         logger: Logger, stop: WakeUp
     ) {
@@ -38,8 +44,11 @@ struct ClusterRun: ~Copyable {
         loop = EventLoop(until: stop)
         loop.add(link.reports)
         loop.add(etcd.news)
+        loop.add(peers.answers)
         roles = SharedAccess(configuration)
-        forwarder = PingForwarder(access, formerAddresses: roles?.rememberedAddresses.filter { $0 != address } ?? [])
+        formerAddresses = roles?.rememberedAddresses.filter { $0 != address } ?? []
+        self.peers = peers
+        self.access = access
         self.link = link
         self.etcd = etcd
         self.files = files
@@ -58,6 +67,7 @@ struct ClusterRun: ~Copyable {
         try step()
         try carryOut(part.stop())
         files.store(part.memory, isLast: true)
+        link.deliver(undeliveredAnswers)
     }
 
     private mutating func step() throws {
@@ -71,24 +81,44 @@ struct ClusterRun: ~Copyable {
         }
         inputs += link.reports.drain().map(ClusterPart.Input.detector)
         inputs += etcd.news.drain().map(ClusterPart.Input.etcd)
+        inputs += peers.answers.drain().map { .peerWorks }
         try carryOut(part.step(inputs, at: MonotonicClock.now))
     }
 
     private mutating func carryOut(_ effects: ClusterEffects) throws {
         files.store(part.memory)
-        for case .ping(let ping) in effects.requests { unstoredPings.append(ping) }
-        if !files.awaits(pingsOf: part.memory) { unstoredPings = [] }
         let offset = part.clock.isSettled ? part.clock.offset : nil
         link.clock.offset.withLock { $0 = offset }
         link.show(part.status, part.standing, part.fleet)
-        forwarder.send(effects.forwardedPings, from: part.member, at: MonotonicClock.now)
+        let endpoints = effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats, fromVersion: 3)
+        forwarder.send(effects.forwardedPings, to: endpoints, at: MonotonicClock.now)
         link.send(effects.requests)
-        for reply in effects.replies { reply() }
+        deliver(effects.pingAnswers)
+        for answer in effects.answers { link.deliver(answer) }
+        if effects.asksPeers { peers.questions.put(self.endpoints(.control, fromVersion: 4)) }
         for input in effects.journal { link.send(input) }
         for input in effects.incidents { link.send(input) }
         for notice in effects.notices { link.publish(notice) }
         for order in effects.orders { etcd.orders.put(order) }
         for line in effects.log { logger.log(level: line.level, "\(line.text)", metadata: line.metadata) }
         if let refusal = effects.refusal { throw refusal }
+    }
+
+    private mutating func deliver(_ answers: [PingAnswer]) {
+        undeliveredAnswers += answers
+        guard !undeliveredAnswers.isEmpty, !files.awaits(pingsOf: part.memory) else { return }
+        let forwarded = forwarder.tickets
+        link.deliver(undeliveredAnswers.filter { !forwarded.contains($0.ticket) })
+        undeliveredAnswers.removeAll { !forwarded.contains($0.ticket) }
+    }
+
+    /// - Parameter version: A detector with an older `Registration` would refuse the key at this socket.
+    private func endpoints(_ socket: DetectorSocket, fromVersion version: Int) -> [Endpoint] {
+        let view = part.member.view
+        let others = view.members.filter { name, _ in
+            name != part.member.name && view.detectors[name].map { $0.value?.version ?? 0 >= version } ?? true
+        }
+        let addresses = view.members.isEmpty ? formerAddresses : others.values.sorted()
+        return addresses.compactMap { access.endpoint(socket, ofDetectorAt: $0) }
     }
 }

@@ -10,6 +10,7 @@ import ServiceLifecycle
 package final class ClusterService: Service {
     private let thread: ServiceThread
     private let etcd: ServiceThread
+    private let peers: ServiceThread
 
     /// Starts. etcd need not be running.
     package init(_ link: ClusterLink, _ configuration: ServiceConfiguration, access: AccessControl, logger: Logger)
@@ -32,9 +33,12 @@ package final class ClusterService: Service {
         let run = EtcdRun(
             name: link.status.detector, identity: identity, access: own.etcd, mailboxes: mailboxes, stop: try WakeUp())
         etcd = try ServiceThread(name: "phi-etcd", owning: run, until: run.stop) { $0.run() }
+        let peerRun = try PeerRun(name: link.status.detector)
+        peers = try ServiceThread(name: "phi-peers", owning: peerRun, until: peerRun.stop) { try $0.run() }
         thread = try ServiceThread(
             name: "phi-cluster",
-            owning: ClusterRun(link, mailboxes, files, configuration, access: access, logger: logger, stop: stop),
+            owning: ClusterRun(
+                link, mailboxes, peerRun, files, configuration, access: access, logger: logger, stop: stop),
             until: stop
         ) { try $0.run() }
     }
@@ -42,7 +46,10 @@ package final class ClusterService: Service {
     /// Runs until the task is cancelled or the service group shuts down, and then leaves the cluster.
     /// - Throws: If the cluster refuses the detector at its start.
     package func run() async throws {
-        defer { etcd.stop() }
+        defer {
+            etcd.stop()
+            peers.stop()
+        }
         try await thread.run(stoppingWith: thread.stop)
     }
 }

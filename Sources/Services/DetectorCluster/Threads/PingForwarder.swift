@@ -1,7 +1,7 @@
 import HeartbeatPublisher
 import PhiAccrual
 import PhiDetectorService
-import PhiReceivingService
+import PhiZeroMQ
 
 /// Sends the pings that etcd does not take to the other detectors, as a job would by ZeroMQ. They would otherwise miss these runs.
 ///
@@ -12,9 +12,6 @@ struct PingForwarder: ~Copyable {
     static let timeToArrive = Duration.milliseconds(100)
     private static let idleTime = Duration.seconds(60)
 
-    private let access: AccessControl
-    /// The other detectors that an earlier run knew. They count until this run has read etcd.
-    private let formerAddresses: [String]
     private var sender: HeartbeatSender?
     private var openedAt = Instant(nanoseconds: 0)
     private var usedAt = Instant(nanoseconds: 0)
@@ -23,18 +20,16 @@ struct PingForwarder: ~Copyable {
     /// Nil unless it waits for its connections.
     private(set) var nextTurn: Instant?
 
-    init(_ access: AccessControl, formerAddresses: [String]) {
-        self.access = access
-        self.formerAddresses = formerAddresses
-    }
+    /// The senders whose pings may not have arrived yet.
+    var tickets: Set<Ticket> { Set((waiting + sent.map(\.ping)).compactMap(\.ticket)) }
 
     /// Call it also without pings.
-    mutating func send(_ pings: [PendingPing], from member: ClusterMember, at now: Instant) {
+    mutating func send(_ pings: [PendingPing], to peers: [Endpoint], at now: Instant) {
         sent.removeAll { now - $0.at >= Self.timeToArrive }
         if now - usedAt > Self.idleTime { sender = nil }
         if !pings.isEmpty {
             usedAt = now
-            if sender == nil { connect(member, at: now) }
+            if sender == nil { connect(to: peers, at: now) }
         }
         guard sender != nil else { return }
         waiting += pings
@@ -49,11 +44,7 @@ struct PingForwarder: ~Copyable {
         }
     }
 
-    /// An older detector would refuse the key.
-    private mutating func connect(_ member: ClusterMember, at now: Instant) {
-        let skipped = member.view.olderDetectors + [member.name]
-        let present = member.view.members.filter { !skipped.contains($0.key) }.map(\.value)
-        let endpoints = (member.view.members.isEmpty ? formerAddresses : present).compactMap(access.endpoint)
+    private mutating func connect(to endpoints: [Endpoint], at now: Instant) {
         if !endpoints.isEmpty { sender = try? HeartbeatSender(connect: endpoints, bind: [], queue: 10_000) }
         openedAt = now
     }

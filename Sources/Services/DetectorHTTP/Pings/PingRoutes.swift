@@ -14,10 +14,13 @@ struct PingRoutes: Sendable {
     let admission: Admission
     let access: AccessControl
 
-    func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], from address: String?) async -> Response {
+    /// - Parameter age: For how long the request has waited in the system's queues.
+    func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from address: String?) async
+        -> Response
+    {
         var response: Response
         do {
-            let isCreated = try await accept(request, at: url, body: body, from: address)
+            let isCreated = try await accept(request, at: url, body: body, age: age, from: address)
             let hasLostStore = detector.monitor?.hasLostStore == true
             response = url.dialect.success(isCreated: isCreated, hasLostStore: hasLostStore)
         } catch {
@@ -31,7 +34,8 @@ struct PingRoutes: Sendable {
     }
 
     /// - Returns: Whether the client asked to create a node, and that is new.
-    private func accept(_ request: HTTPRequest, at url: PingURL, body: [UInt8], from address: String?) async throws
+    private func accept(_ request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from address: String?)
+        async throws
         -> Bool
     {
         guard [.get, .head, .post].contains(request.method) || url.dialect == .kuma && request.method != .options else {
@@ -44,7 +48,7 @@ struct PingRoutes: Sendable {
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
         var isNew = false
         if let ping = asked.ping {
-            isNew = try await deliver(ping, of: holder, from: address)
+            isNew = try await deliver(ping, age: age, of: holder, from: address)
             if let sender = holder ?? owner {
                 access.noteAdmission(of: ping.node.identity, with: sender, from: nil, isWatched: true)
             } else if target == nil {
@@ -59,7 +63,9 @@ struct PingRoutes: Sendable {
     }
 
     /// - Returns: Whether the node is new.
-    private func deliver(_ ping: Ping, of holder: AccessRules.Holder?, from address: String?) async throws -> Bool {
+    private func deliver(_ ping: Ping, age: Duration, of holder: AccessRules.Holder?, from address: String?)
+        async throws -> Bool
+    {
         if let holder, !holder.rights.mayPublish(for: ping.node.identity) {
             let reason = "the token needs a pattern that covers \(ping.node.identity) in the file 'tokens'"
             access.problems.noteRefusal(
@@ -68,7 +74,7 @@ struct PingRoutes: Sendable {
             throw refusal(.forbidden, by: holder.name, at: address, reason)
         }
         let (phase, monitor) = detector.state.withLock { $0 }
-        switch phase == .running ? await monitor?.send(ping) ?? .noAnswer : .noAnswer {
+        switch phase == .running ? await monitor?.send(ping, age: age) ?? .noAnswer : .noAnswer {
         case .accepted: return false
         case .registered: return true
         case .otherShard:

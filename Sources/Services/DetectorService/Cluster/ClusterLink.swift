@@ -12,8 +12,10 @@ package final class ClusterLink: Sendable {
     package let settings = Mutex<[String: String]>([:])
     package let clock: AgreedClock
     let receivers: Mutex<[ReceiverStatus]>
+    let troubles = Mutex<[String]>([])
     let incidentInputs: Mailbox<IncidentLoop.Input>
     private let snapshot: Mutex<(status: ClusterStatus, standing: ClusterStanding, fleet: ShownFleet)>
+    private let operators = WaitingClients<Answer>()
     private let links: ServiceLinks
     /// A millisecond or two of the detector loop.
     private static let requestsPerInput = 500
@@ -40,6 +42,7 @@ package final class ClusterLink: Sendable {
         condition.heldGroups = turn.heldGroups
         condition.settings = settings.withLock { $0 }
         condition.receivers = receivers.withLock { $0 }
+        condition.troubles = troubles.withLock { $0 }
         return condition
     }
 
@@ -50,6 +53,9 @@ package final class ClusterLink: Sendable {
     package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: links.now)) }
     package func send(_ input: JournalInput) { links.publisher.put(.common(input)) }
     package func send(_ input: IncidentTracker.Input) { incidentInputs.put(.tracker(input)) }
+
+    package func deliver(_ answers: [PingAnswer]) { links.pings.deliver(answers) }
+    package func deliver(_ answer: Answer) { operators.answer(answer.ticket, with: answer) }
 
     package func send(_ all: [Request]) {
         for start in stride(from: 0, to: all.count, by: Self.requestsPerInput) {
@@ -66,14 +72,17 @@ package final class ClusterLink: Sendable {
     func forward(_ request: DetectorRequest, for sink: ReplySink) {
         switch request {
         case .pause, .resume, .forget, .tune:
-            reports.put(.synchronize { self.change(request, for: sink, unless: $0) })
+            reports.put(.synchronize(operators.add { self.change(request, for: sink, unless: $0.problem) }))
         case .explain(let node) where status.scope == .cluster:
-            forward(request, for: sink) { [publisher = links.publisher] json in
-                .votes(on: node) { votes in
+            forward(request, for: sink) { [operators, publisher = links.publisher] json in
+                let ticket = operators.add { answer in
                     let start = Array(json.dropLast()) + #","votes":"#.utf8
-                    let content = Reply.Content.answer { try start + WireJSON.encode(votes) + [UInt8(ascii: "}")] }
+                    let content = Reply.Content.answer {
+                        try start + WireJSON.encode(answer.votes) + [UInt8(ascii: "}")]
+                    }
                     publisher.put(.reply(Reply(content: content, sink: sink)))
                 }
+                return .votes(on: node, ticket)
             }
         default: links.requests.put(.request(.control(request, sink)))
         }
@@ -85,13 +94,16 @@ package final class ClusterLink: Sendable {
             let text = "nothing was changed, because the other detectors would not learn of it: \(problem)"
             return publisher.put(.refusal(ControlError(.refused, text), to: sink))
         }
-        forward(request, for: sink) { json in
-            .confirm { problem in
-                guard let problem else { return publisher.put(.reply(Reply(content: .answer { json }, sink: sink))) }
+        forward(request, for: sink) { [operators] json in
+            let ticket = operators.add { answer in
+                guard let problem = answer.problem else {
+                    return publisher.put(.reply(Reply(content: .answer { json }, sink: sink)))
+                }
                 let text =
                     "only this detector has the change so far, and passes it on if it runs until etcd works: \(problem)"
                 publisher.put(.refusal(ControlError(.refused, text), to: sink))
             }
+            return .confirm(ticket)
         }
     }
 

@@ -15,7 +15,7 @@ extension ClusterLink {
         /// Their planned absence was restored.
         case paused([NodeIdentity])
         /// The plan of pauses has changed.
-        case pauses(PauseRule)
+        case pauses(PlannedPauses)
         /// The answer to `reportSilence`; nil if the detector does not know the node.
         case silence(NodeIdentity, Silence?)
         /// The notice about a time in which no detector listened.
@@ -28,6 +28,10 @@ extension ClusterLink {
         case changed([SharedChange])
         /// It has arrived here, and the detector has not applied it.
         case ping(PendingPing)
+        /// It has applied a ping for which a client waits.
+        case applied(PingAnswer)
+        /// The answer to `reviewRuns`: the transitions at the first level.
+        case reviewed(NodeIdentity, [TransitionMessage])
         /// Something other than a ping has changed the job.
         case jobChanged(NodeIdentity, isGone: Bool)
         /// The answer to `reportJob`; nil if the node is no job.
@@ -35,11 +39,11 @@ extension ClusterLink {
         /// The answer to `catchUp`.
         case caughtUp
         /// Asks to be told when the detector has been sent all that etcd has now, or else why that is impossible.
-        case synchronize(Completion)
+        case synchronize(Ticket)
         /// Asks to be told when etcd has all changes so far, or else why it has not.
-        case confirm(Completion)
+        case confirm(Ticket)
         /// Asks what each detector says about a node.
-        case votes(on: NodeIdentity, @Sendable ([String: String]) -> Void)
+        case votes(on: NodeIdentity, Ticket)
     }
 
     /// To the detector.
@@ -58,11 +62,33 @@ extension ClusterLink {
         /// Replaces the job, because the detector has missed a ping, or has applied one out of order.
         case replay(JobHistory)
         case reportJob(NodeIdentity)
+        /// Asks which verdicts a detector would have reached that got each of these pings in time.
+        case reviewRuns(JobHistory)
     }
 
-    package typealias Completion = @Sendable (_ problem: String?) -> Void
-    /// Says which pause a node with these labels has.
-    package typealias PauseRule = @Sendable (NodeIdentity, [String: String], Instant) -> Pause?
+    /// Lets the request of an operator go on.
+    package struct Answer: Hashable, Sendable {
+        package let ticket: Ticket
+        /// Why the request cannot go on.
+        let problem: String?
+        /// By detector, its vote on the node that was asked for.
+        let votes: [String: String]
+
+        package init(to ticket: Ticket, problem: String? = nil, votes: [String: String] = [:]) {
+            self.ticket = ticket
+            self.problem = problem
+            self.votes = votes
+        }
+    }
+
+    /// A copy of the detector's plan of pauses.
+    package struct PlannedPauses: Sendable {
+        let plan: PausePlan
+
+        package func pause(of node: NodeIdentity, labels: [String: String], at now: Instant) -> Pause? {
+            plan.pause(of: node, labels: labels, at: now)
+        }
+    }
 
     /// What the detector knows of a node beyond its verdicts.
     package struct Silence: Sendable {
@@ -89,40 +115,9 @@ extension ClusterLink {
         /// A fingerprint of each setting that all detectors should share.
         package var settings: [String: String] = [:]
         package var receivers: [ReceiverStatus] = []
+        /// A sentence for each open incident about the detector itself, such as a full disk.
+        package var troubles: [String] = []
 
         package init() {}
-    }
-}
-
-/// A detector's place in its cluster, as far as alerts depend on it. It has instants, so that it expires if no newer one comes.
-package struct ClusterStanding: Sendable {
-    /// When the detector last took part and had its lease, or else when it started.
-    package var confirmedAt: Instant
-    /// The detector has seen all that etcd had at this instant.
-    package var currentAt: Instant
-    /// Why it takes no part; nil if it does, or has not tried yet.
-    package var problem: String?
-    package var isSender = false
-    /// Whether it is about to pass the role of the sender on.
-    package var isSteppingBack = false
-    /// What the last sender has left for its successor.
-    package var inheritance: [UInt8] = []
-
-    package init(at now: Instant) {
-        confirmedAt = now
-        currentAt = now
-    }
-
-    /// Whether its verdicts may be out of date.
-    package func isBehind(at now: Instant) -> Bool { now - currentAt > .seconds(5) }
-
-    /// The lease lasts for 5 s. A new run may have to wait for twice as long, until its name is free.
-    package func isAlone(at now: Instant) -> Bool { now - confirmedAt > .seconds(problem == nil ? 30 : 5) }
-
-    /// Nil while another detector may be taking over.
-    func role(of detector: String, at now: Instant) -> SendingRole? {
-        if isAlone(at: now) { return .alone(detector: detector) }
-        guard isSender else { return .standby }
-        return now - confirmedAt < .seconds(3) && !isSteppingBack ? .sender : nil
     }
 }

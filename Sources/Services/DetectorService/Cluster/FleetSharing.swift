@@ -22,12 +22,10 @@ struct FleetSharing {
 
 /// Applies a request of its cluster to a fleet.
 struct Adoption {
-    typealias Tuning = (level: Int, scope: PolicyScope, policy: Policy?)
-
     let now: Instant
     /// The caller gives each node its pause, publishes the tunings, and persists the jobs.
     private(set) var hasChangedPauses = false
-    private(set) var tunings: [Tuning] = []
+    private(set) var tunings: [EventPublisherInput] = []
     private(set) var jobs: [NodeKey] = []
 
     init(at now: Instant) { self.now = now }
@@ -35,7 +33,7 @@ struct Adoption {
     /// - Parameter admit: Applies a ping, unless a limit refuses it.
     mutating func apply<Model>(
         _ request: ClusterLink.Request, to fleet: inout WatchedFleet<Model>,
-        admit: (Ping, inout WatchedFleet<Model>) -> PingOutcome
+        admit: (PendingPing, inout WatchedFleet<Model>) -> PingOutcome
     ) {
         switch request {
         case .adopt(let changes): apply(changes, to: &fleet)
@@ -44,8 +42,8 @@ struct Adoption {
         case .expect(let node, let time): fleet.expect(node, within: time, at: now)
         case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
         case .ping(let pending):
-            let outcome = fleet.watches(pending.ping.node.key) ? admit(pending.ping, &fleet) : .accepted
-            pending.receipt?.note(outcome)
+            let outcome = fleet.watches(pending.ping.node.key) ? admit(pending, &fleet) : .accepted
+            if let answer = pending.answer(outcome) { fleet.sharing?.report(.applied(answer)) }
         case .replay(let history):
             if fleet.replay(history, listeningSince: nil, at: now) { jobs.append(history.node.key) }
         case .adoptLabels(let node, let instant): fleet.adoptLabels(of: node, unlessHeardAfter: instant, at: now)
@@ -55,6 +53,9 @@ struct Adoption {
         case .reportJob(let node):
             let record = fleet.record(ofJob: node)
             fleet.sharing?.report(.job(node, record))
+        case .reviewRuns(let history):
+            let transitions = fleet.transitions(in: history)
+            fleet.sharing?.report(.reviewed(history.node.identity, transitions))
         }
     }
 
@@ -88,29 +89,21 @@ struct Adoption {
 
     private mutating func apply<Model>(_ changes: [SharedChange], to fleet: inout WatchedFleet<Model>) {
         hasChangedPauses = fleet.pauses.follow(changes)
-        var policies = fleet.detector.policies
+        var wanted: [PolicyChange] = []
         for change in changes {
             switch change {
             case .put(.tuning(let level, let scope, let policy)):
-                if Model.refusal(of: policy) == nil { tune(level, scope, to: policy, in: &policies) }
-            case .remove(.tuning(let level, let scope)): tune(level, scope, to: nil, in: &policies)
+                if Model.refusal(of: policy) == nil {
+                    wanted.append(PolicyChange(level: level, scope: scope, policy: policy))
+                }
+            case .remove(.tuning(let level, let scope)):
+                wanted.append(PolicyChange(level: level, scope: scope, policy: nil))
             case .put(.forgotten(let node, _)): fleet.release(NodeKey(of: node), at: now)
             case .put(.pause), .put(.job), .put(.invitation), .put(.secret), .remove: break
             }
         }
-        if !tunings.isEmpty { fleet.apply(.policies(policies, isGradual: true, at: now)) }
+        tunings = fleet.tune(wanted, repeating: false, at: now)
     }
-
-    private mutating func tune(_ name: String, _ scope: PolicyScope, to policy: Policy?, in policies: inout PolicyTable)
-    {
-        let origin = Origin(.tune, for: scope)
-        guard let level = policies.level(named: name) else { return }
-        let present = policies.effectivePolicy(within: scope, level: level)
-        guard (present.origin == origin ? present.policy.description : nil) != policy?.description else { return }
-        policies.set(policy, level: level, from: origin)
-        tunings.append((level, scope, policy))
-    }
-
 }
 
 extension WatchedFleet {
@@ -156,7 +149,7 @@ extension WatchedFleet {
         defer { self.sharing = sharing }
         if !sharing.changes.isEmpty { sharing.report(.changed(exchange(&sharing.changes, with: []))) }
         if exchange(&sharing.pauseRevision, with: pauses.revision) != pauses.revision {
-            sharing.report(.pauses { [plan = pauses] in plan.pause(of: $0, labels: $1, at: $2) })
+            sharing.report(.pauses(.init(plan: pauses)))
         }
         return exchange(&sharing.reports, with: [])
     }

@@ -79,6 +79,40 @@ extension WatchedFleet {
         return true
     }
 
+    /// The transitions at the first level that a job would have had if each ping had come in time. Another detector finds them.
+    func transitions(in history: JobHistory) -> [TransitionMessage] {
+        guard var time = history.checkpoint?.lastPing ?? history.pings.first?.time else { return [] }
+        var configuration = detector.configuration
+        let start = time
+        configuration.wallOffset = start
+        var now = Instant(nanoseconds: 0)
+        var other = WatchedFleet(
+            Detector(configuration), labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: start),
+            wallOffset: start, at: now)
+        _ = other.announce(history.node, at: now)
+        if let job = history.checkpoint { other.apply(.sharedJob(job, of: history.node.key, at: now)) }
+        var transitions: [TransitionMessage] = []
+        for entry in history.pings {
+            time = max(time, entry.time)
+            now = Instant(nanoseconds: time.subtractingSaturated(start))
+            other.advance(to: now)
+            other.receive(entry.ping, at: now)
+            guard let batch = other.dequeueEvents(at: now) else { continue }
+            for event in batch.events {
+                let message = EventMessage(event, levels: detector.levels) { _, instant in
+                    EventPosition(epoch: 0, sequence: 0, previous: 0, at: other.civilTime(of: instant))
+                }
+                guard case .transition(var change) = message, change.level == detector.levels[0].name else { continue }
+                change.labels = history.node.labels
+                if change.to == .suspected, let failure = batch.failures[history.node.identity] {
+                    change.quote(failure: failure)
+                }
+                transitions.append(change)
+            }
+        }
+        return transitions
+    }
+
     /// Nil if the job has said goodbye.
     private mutating func result(of history: JobHistory, at now: Instant) -> SharedJob? {
         let present = civilTime(of: now).unixNanoseconds

@@ -11,9 +11,10 @@ extension WatchedFleet {
     }
 
     /// - Precondition: The ping's node is announced.
-    mutating func receive(_ ping: Ping, at now: Instant) {
+    mutating func receive(_ ping: Ping, sentAt: Instant? = nil, at now: Instant) {
         let key = ping.node.key
-        let input = input(for: ping, at: now)
+        var input = input(for: ping, at: now)
+        input.age = max(0, (now - (sentAt ?? now)).nanoseconds)
         if let reason = ping.reason {
             reportUnlessSuspicionWill(reason, output: ping.output, of: key, at: now)
             note(reason, at: now)

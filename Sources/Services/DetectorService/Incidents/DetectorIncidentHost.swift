@@ -52,7 +52,7 @@ struct DetectorIncidentHost: IncidentHost {
         let standing = cluster.standing
         let role = standing.role(of: cluster.status.detector, at: now)
         link.notifier.setOrigin(origin.present)
-        link.notifier.assume(role, inheritance: standing.inheritance)
+        link.notifier.assume(role, isCovered: standing.isCovered(at: now), inheritance: standing.inheritance)
         let receivers = link.notifier.receivers
         cluster.receivers.withLock { $0 = receivers }
     }
@@ -79,7 +79,9 @@ struct DetectorIncidentHost: IncidentHost {
     }
 
     func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
-        link.report.note(open: tracker.open)
+        let open = tracker.open
+        link.report.note(open: open)
+        cluster?.troubles.withLock { $0 = open.filter(\.impairsDetector).map(\.summary) }
         links.downNodes.replace(down: tracker.downNodes)
         let explained = links.downNodes.replace(withCommonCause: tracker.nodesWithCommonCause)
         if !explained.isEmpty { links.requests.put(.commonCause(explained)) }

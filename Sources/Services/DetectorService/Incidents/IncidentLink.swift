@@ -92,8 +92,11 @@ final class IncidentReport: Sendable {
     }
 
     /// Whether a node that failed now would get its incident.
-    func canJudge(at now: Instant) -> Bool {
-        now - min(lastJudgement.withLock { $0 }, lastTurn.withLock { $0 }) < Self.maxBeaconAge
+    /// - Parameter cluster: Nil outside a cluster.
+    func canJudge(in cluster: ClusterStanding?, at now: Instant) -> Bool {
+        guard now - lastTurn.withLock({ $0 }) < Self.maxBeaconAge else { return false }
+        if let cluster, cluster.isBehind(at: now), !cluster.isAlone(at: now) { return false }
+        return cluster?.isCovered(at: now) == true || now - lastJudgement.withLock { $0 } < Self.maxBeaconAge
     }
 }
 

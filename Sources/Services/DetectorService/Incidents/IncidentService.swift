@@ -32,9 +32,7 @@ struct IncidentService: Sendable {
         }
         let notifier = try Notifier(
             configuration.notify, files: files, share: share, wallClock: links.clocks.wall,
-            canJudge: { [clocks = links.clocks] in
-                report.canJudge(at: clocks.now) && cluster?.standing.isBehind(at: clocks.now) != true
-            },
+            canJudge: { [clocks = links.clocks] in report.canJudge(in: cluster?.standing, at: clocks.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         cluster?.receivers.withLock { $0 = notifier.receivers }
         let restored = AvailabilityLoop.Restored(pauses: pauses.mapValues(\.until.unixNanoseconds))

@@ -139,7 +139,7 @@ struct HeartbeatIntake: ~Copyable {
         for entry in pings.dequeue() {
             heartbeatsOfTurn += 1
             fleet.sharing?.report(.ping(PendingPing(entry.ping, isBroadcast: true)))
-            if fleet.sharing == nil { _ = admit(entry.ping, from: entry.source, to: &fleet, at: now) }
+            if fleet.sharing == nil { _ = admit(PendingPing(entry.ping), from: entry.source, to: &fleet, at: now) }
             guard let problem = entry.problem, fleet.sharing != nil || fleet.detector.knows(entry.ping.node.key) else {
                 continue
             }
@@ -267,13 +267,17 @@ struct HeartbeatIntake: ~Copyable {
     // MARK: Pings
 
     /// Gives the detector a ping that came by HTTP or from the cluster. For the limit on new nodes, all of these are one connection.
-    mutating func apply<Model>(_ ping: Ping, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome {
-        fleet.watches(ping.node.key) ? admit(ping, from: nil, to: &fleet, at: now) : .otherShard
+    mutating func apply<Model>(_ pending: PendingPing, to fleet: inout WatchedFleet<Model>, at now: Instant)
+        -> PingOutcome
+    {
+        fleet.watches(pending.ping.node.key) ? admit(pending, from: nil, to: &fleet, at: now) : .otherShard
     }
 
     private mutating func admit<Model>(
-        _ ping: Ping, from source: Connections.ConnectionID?, to fleet: inout WatchedFleet<Model>, at now: Instant
+        _ pending: PendingPing, from source: Connections.ConnectionID?, to fleet: inout WatchedFleet<Model>,
+        at now: Instant
     ) -> PingOutcome {
+        let ping = pending.ping
         let key = ping.node.key
         let isNew = !fleet.detector.knows(key)
         if isNew, ping.report == .leaving { return .accepted }
@@ -287,7 +291,7 @@ struct HeartbeatIntake: ~Copyable {
             guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
             announcements.forget(key)
         }
-        fleet.receive(ping, at: now)
+        fleet.receive(ping, sentAt: pending.sentAt, at: now)
         newNodes.began(isNew && !newNodes.isChecking ? 1 : 0, at: now)
         pinged.append(key)
         return isNew ? .registered : .accepted

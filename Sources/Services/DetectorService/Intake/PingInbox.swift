@@ -18,38 +18,37 @@ package enum PingOutcome: Hashable, Sendable {
     case noAnswer
 }
 
-/// Reports the outcome of a ping when the last thread lets go of it. So each thread that must be done first only has to hold it, and
-/// none that drops its work can leave a client waiting.
-package final class PingReceipt: Hashable, Sendable {
-    private let outcome = Mutex(PingOutcome.noAnswer)
-    private let deliver: @Sendable (PingOutcome) -> Void
-
-    init(deliver: @escaping @Sendable (PingOutcome) -> Void) { self.deliver = deliver }
-    deinit { deliver(outcome.withLock { $0 }) }
-
-    package func note(_ outcome: PingOutcome) { self.outcome.withLock { $0 = outcome } }
-
-    package static func == (one: PingReceipt, other: PingReceipt) -> Bool { one === other }
-    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+package struct PingAnswer: Hashable, Sendable {
+    package let ticket: Ticket
+    package let outcome: PingOutcome
 }
 
 package struct PendingPing: Hashable, Sendable {
     package let ping: Ping
     /// Nil unless a client waits for this detector.
-    package var receipt: PingReceipt?
+    package var ticket: Ticket?
+    /// When it reached this machine; nil if that is not known.
+    package let sentAt: Instant?
     /// Whether other detectors may have received it too, as they do by ZeroMQ.
     package let isBroadcast: Bool
 
-    package init(_ ping: Ping, receipt: PingReceipt? = nil, isBroadcast: Bool = false) {
+    package init(_ ping: Ping, ticket: Ticket? = nil, sentAt: Instant? = nil, isBroadcast: Bool = false) {
         self.ping = ping
-        self.receipt = receipt
+        self.ticket = ticket
+        self.sentAt = sentAt
         self.isBroadcast = isBroadcast
+    }
+
+    /// Nil if no client waits.
+    package func answer(_ outcome: PingOutcome) -> PingAnswer? {
+        ticket.map { PingAnswer(ticket: $0, outcome: outcome) }
     }
 }
 
-/// The pings that wait for the detector loop.
+/// The pings that wait for the detector loop, and their clients.
 final class PingInbox: Sendable {
     let mailbox: Mailbox<PendingPing>
+    private let clients = WaitingClients<PingOutcome>()
     private let unanswered = Atomic(0)
 
     /// More than the HTTP server has connections.
@@ -57,20 +56,31 @@ final class PingInbox: Sendable {
 
     init() throws(ZeroMQError) { mailbox = try Mailbox() }
 
-    func send(_ ping: Ping, sharedWith cluster: ClusterLink?) async -> PingOutcome {
+    func send(_ ping: Ping, sentAt: Instant, sharedWith cluster: ClusterLink?) async -> PingOutcome {
         defer { unanswered.subtract(1, ordering: .relaxed) }
         guard unanswered.add(1, ordering: .relaxed).newValue <= Self.maxPending else { return .noAnswer }
         return await withCheckedContinuation { continuation in
-            let pending = PendingPing(ping, receipt: PingReceipt { continuation.resume(returning: $0) })
+            let pending = PendingPing(ping, ticket: clients.add { continuation.resume(returning: $0) }, sentAt: sentAt)
             if let cluster { cluster.reports.put(.ping(pending)) } else { mailbox.put(pending) }
         }
     }
+
+    func deliver(_ answers: [PingAnswer]) {
+        for answer in answers { clients.answer(answer.ticket, with: answer.outcome) }
+    }
+
+    /// The service has stopped.
+    func close() { clients.close(with: .noAnswer) }
 }
 
 extension ServiceMonitor {
     /// Returns when the detector has applied the ping, and the state store or the cluster has it.
-    package func send(_ ping: Ping) async -> PingOutcome {
-        guard links.report.turn(at: links.now).listening != .stalled else { return .noAnswer }
-        return await links.pings.send(ping, sharedWith: cluster)
+    ///
+    /// - Parameter age: For how long the ping has waited in the system's queues.
+    package func send(_ ping: Ping, age: Duration = .zero) async -> PingOutcome {
+        let now = links.now
+        // If the ping has waited too, the whole process was stalled, and the loop is about to run again.
+        guard links.report.turn(at: now).listening != .stalled || age > .seconds(1) else { return .noAnswer }
+        return await links.pings.send(ping, sentAt: now - age, sharedWith: cluster)
     }
 }

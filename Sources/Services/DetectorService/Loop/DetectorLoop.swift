@@ -108,7 +108,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         let start = links.now
         let unread = intake.beginTurn()
         let isDeciding = fleet.recorded.isDue(at: start)
-        let receipts = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
+        let answers = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
         let isEmpty = try drain(since: start, isDeciding: isDeciding)
         let count = intake.endTurn(since: start, &fleet)
         if isEmpty { turn.rest(after: count, shortestInterval: fleet.recorded.dequeueShortestInterval()) }
@@ -120,18 +120,21 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         try intake.updateConnections(of: &fleet, isDrained: isEmpty, isReliable: ending.areClosingsReliable)
         publish()
         let pinged = intake.dequeuePinged()
-        if !pinged.isEmpty { learnedState?.persist(pinged: pinged, of: &fleet, holding: receipts) }
+        if !pinged.isEmpty, learnedState != nil {
+            learnedState?.persist(pinged: pinged, of: &fleet, then: answers)
+        } else if !answers.isEmpty {
+            links.pings.deliver(answers)
+        }
     }
 
-    private mutating func receivePings() -> [PingReceipt] {
-        let (pings, now) = (links.pings.mailbox.drain(), links.now)
+    private mutating func receivePings() -> [PingAnswer] {
+        let pings = links.pings.mailbox.drain()
+        let now = links.now
         turn.received(at: now)
         carryOutEffects()
-        for pending in pings {
-            let outcome = intake.apply(pending.ping, to: &fleet, at: now)
-            pending.receipt?.note(outcome)
+        return pings.sorted { $0.sentAt ?? now < $1.sentAt ?? now }.compactMap { pending in
+            pending.answer(intake.apply(pending, to: &fleet, at: now))
         }
-        return pings.compactMap(\.receipt)
     }
 
     /// Returns whether it emptied the sockets.
@@ -227,7 +230,10 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             switch input {
             case .request(let request): requests.enqueue(request)
             case .census(let census): requests.begin(census)
-            case .stateStoreRecovered: learnedState?.persistJobsAgain(of: &fleet)
+            case .stateStoreRecovered:
+                learnedState?.persistJobsAgain(of: &fleet)
+                learnedState?.persistRequestsAgain(of: &fleet)
+                publish()
             case .reset: intake.requestReset()
             case .commonCause(let keys): fleet.apply(.commonCause(keys, at: links.now))
             }

@@ -270,6 +270,11 @@ struct PausePlan {
         ofNodes[key, default: []].append(entry)
     }
 
+    /// Damage may have cost the state store some entries.
+    mutating func storeAll() {
+        for entry in ofSelections + ofNodes.values.joined() { store(entry) }
+    }
+
     private mutating func store(_ entry: PauseEntry) {
         if let stored = entry.stored(wallOffset: wallOffset) { changes.append(.selectionPause(stored)) }
     }

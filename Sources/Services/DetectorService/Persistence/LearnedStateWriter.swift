@@ -42,30 +42,42 @@ struct LearnedStateWriter {
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 
+    /// If damage was the cause of the loss, the state store may lack pauses and tunings that are still in effect.
+    func persistRequestsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
+        fleet.pauses.storeAll()
+        let policies = fleet.detector.policies
+        var changes = policies.entries.filter { $0.origin.source == .tune }.map {
+            StoreChange.tuning(level: policies.levels[$0.level].name, $0.origin.scope, $0.policy)
+        }
+        for (key, node) in fleet.pauses.isEmpty ? [] : fleet.detector.inspector.identities {
+            guard let pause = fleet.detector.pause(of: key) else { continue }
+            changes.append(.pause(StoredPause(pause, of: node, key, in: links.clocks)))
+        }
+        if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
+    }
+
     /// Persists jobs at once, because the next ping may be a month away.
     ///
     /// A client that waits for its answer cannot send faster than the store writes. Other pings can, so their job is written at once
     /// only a few times a second, and then with the next page.
-    /// - Parameter receipts: They are held until that is done, and until the events so far are persisted.
-    mutating func persist<Model>(
-        pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, holding receipts: [PingReceipt]
-    ) {
+    /// - Parameter answers: They are delivered when that is done, and the events so far are persisted.
+    mutating func persist<Model>(pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, then answers: [PingAnswer]) {
         let now = links.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
         jobs.formUnion(pinged.filter { fleet.detector.knows($0) })
         var keys: [NodeKey] = []
         for key in Set(pinged) {
             persistedJobs.counts[key, default: 0] += 1
-            if receipts.isEmpty, persistedJobs.counts[key, default: 0] > Self.maxWritesOfJobPerSecond {
+            if answers.isEmpty, persistedJobs.counts[key, default: 0] > Self.maxWritesOfJobPerSecond {
                 schedule.note(key)
             } else {
                 keys.append(key)
             }
         }
         persist(schedule.persist(keys, of: fleet.detector.inspector, at: now), of: Model.self)
-        guard !receipts.isEmpty else { return }
-        links.publisher.put(.learned(.holding(receipts)))
-        links.publisher.put(.reading { _ in withExtendedLifetime(receipts) {} })
+        guard !answers.isEmpty else { return }
+        let delivery = StoredPage.completion { [pings = links.pings] in pings.deliver(answers) }
+        links.publisher.put(.reading { [publisher = links.publisher] _ in publisher.put(.learned(delivery)) })
     }
 
     /// Persists the next page, if one is due.

@@ -85,6 +85,7 @@ struct NodeRecovery {
                 lastHeard: lastHeard.map(instant),
                 persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
                 observedUntil: found.observedUntil.map(instant), isExpected: expected.contains(facts.node),
+                isJob: facts.isJob,
                 soonest: deadlines.soonest, latest: deadlines.latest, timeouts: shown.map { $0?.timeout },
                 at: deadlines.now, into: &result.events)
         }

@@ -94,7 +94,7 @@ final class StoreWriter: Sendable {
     }
 
     func learned(_ page: StoredPage) {
-        guard let store else { return }
+        guard let store else { return page.complete() }
         store.enqueue(page)
         wake()
         if store.pendingPages > Self.maxPendingPages { try? store.storeNextPage() }

@@ -4,7 +4,40 @@ import PhiTuning
 
 // What operators may change in policies.
 
+/// The policy that an operator has given a scope at one level, at this detector or at another one of its cluster.
+struct PolicyChange {
+    let level: String
+    let scope: PolicyScope
+    /// Nil removes the tuned policy.
+    let policy: Policy?
+
+    var sharedChange: SharedChange {
+        policy.map { .put(.tuning(level: level, scope, $0)) } ?? .remove(.tuning(level: level, scope))
+    }
+}
+
 extension WatchedFleet {
+    /// - Parameter repeating: Whether to apply and report a tuning that is in effect already.
+    /// - Returns: What is to be persisted and published, before the events that follow from it.
+    mutating func tune(_ tunings: [PolicyChange], repeating: Bool, at now: Instant) -> [EventPublisherInput] {
+        var policies = detector.policies
+        var notices: [EventPublisherInput] = []
+        for tuning in tunings {
+            guard let level = policies.level(named: tuning.level) else { continue }
+            let origin = Origin(.tune, for: tuning.scope)
+            let former = policies.effectivePolicy(within: tuning.scope, level: level)
+            let tuned = former.origin == origin ? former.policy : nil
+            guard repeating || tuned?.description != tuning.policy?.description else { continue }
+            policies.set(tuning.policy, level: level, from: origin)
+            let effective = policies.effectivePolicy(within: tuning.scope, level: level)
+            notices.append(
+                .numbered(.tuned(level: tuning.level, tuning.scope, tuning.policy, effectivePolicy: effective, at: now))
+            )
+        }
+        if !notices.isEmpty { apply(.policies(policies, isGradual: true, at: now)) }
+        return notices
+    }
+
     /// The policies after a request of `phi tune`, and the index of its level. Nothing is applied.
     func policies(after request: TuneRequest, at now: Instant) throws(ControlError) -> (
         policies: PolicyTable, level: Int

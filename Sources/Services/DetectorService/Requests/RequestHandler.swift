@@ -197,17 +197,12 @@ struct RequestHandler {
     ) throws(ControlError) {
         let (policies, level) = try fleet.policies(after: request, at: now)
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
-        let tuned = request.edit == nil ? nil : effectivePolicy.policy
-        // Before the events that follow from it.
-        links.publisher.put(
-            .numbered(
-                .tuned(level: request.level, request.scope, tuned, effectivePolicy: effectivePolicy, at: now)))
+        let tuning = PolicyChange(
+            level: request.level, scope: request.scope, policy: request.edit == nil ? nil : effectivePolicy.policy)
         var survey = PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink, at: now)
         survey.risks = PolicyRisks(of: effectivePolicy.policy, atLevel: level, replacing: fleet.detector)
-        fleet.apply(.policies(policies, isGradual: true, at: now))
-        fleet.sharing?.note(
-            tuned.map { .put(.tuning(level: request.level, request.scope, $0)) }
-                ?? .remove(.tuning(level: request.level, request.scope)))
+        for notice in fleet.tune([tuning], repeating: true, at: now) { links.publisher.put(notice) }
+        fleet.sharing?.note(tuning.sharedChange)
         longRequests.append(survey)
     }
 
@@ -240,13 +235,7 @@ struct RequestHandler {
         if case .adoptLabels(let node, _) = request { intake.readNextAnnouncement(of: NodeKey(of: node)) }
         if adoption.hasChangedPauses { longRequests.followPauses() }
         intake.noteChanges(ofJobs: adoption.jobs)
-        for (level, scope, policy) in adoption.tunings {
-            let policies = fleet.detector.policies
-            let effective = policies.effectivePolicy(within: scope, level: level)
-            links.publisher.put(
-                .numbered(
-                    .tuned(level: policies.levels[level].name, scope, policy, effectivePolicy: effective, at: now)))
-        }
+        for notice in adoption.tunings { links.publisher.put(notice) }
     }
 
     private func apply<Model>(_ reload: Reload, to fleet: inout WatchedFleet<Model>, at now: Instant) {

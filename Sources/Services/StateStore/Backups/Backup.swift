@@ -110,9 +110,7 @@ package enum Backup {
         do {
             try copy.copy(from: Database(path: store.folder.database, isReadOnly: true))
             try copy.execute("PRAGMA journal_mode = DELETE")
-            let verdict = try copy.text(of: "PRAGMA integrity_check(1)")
-            guard verdict == "ok" else { throw StoreDamage(verdict ?? "") }
-            try copy.checkRows(of: Schema.tables(in: copy))
+            try StoreDatabase.checkCompletely(copy)
         } catch let error where StoreDamage.isProven(by: error) {
             try store.perform { _ in throw error }
         }

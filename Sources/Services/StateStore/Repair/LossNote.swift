@@ -20,7 +20,8 @@ package struct LossNote: Sendable {
         guard !lines.isEmpty else { return nil }
         // The advice comes first, because an alert cuts a long sentence.
         return
-            "the state store was damaged; when you have dealt with that, delete \(file.path.escapingControls). Lost: "
+            "the state store was damaged, and Phi has kept what it could read. Restore a backup, or delete "
+            + "\(file.path.escapingControls) to end this alert. Lost: "
             + lines.joined(separator: "; ").escapingControls
     }
 

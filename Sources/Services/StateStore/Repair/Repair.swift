@@ -7,7 +7,7 @@ import PhiPlatform
 struct Repair {
     /// What a person loses with rows of these tables. The other tables have only what the store needs for itself.
     private static let contents: [(tables: Set<String>, phrase: String)] = [
-        (["nodes", "node_changes"], "since when some nodes are watched, and perhaps their labels"),
+        (["nodes", "node_changes"], "the times at which some nodes were first watched, and perhaps their labels"),
         (["tunings"], "some policies that 'phi tune' has set"),
         (["pauses", "selection_pauses"], "some pauses"),
         (["lives", "former_life"], "the number of restarts of some nodes"),

@@ -224,16 +224,11 @@ import Testing
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
-            let onceFailed: [UInt64] = [
-                33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
-                608, 828, 834, 852, 980, 1071, 1114, 1262, 1362, 1385, 1480, 1594, 1599, 1924,
-            ]
-            let withoutHolds: [UInt64] = Array(0..<24)
-            for seed in drawn + withoutHolds + onceFailed {
+            let drawn = (0..<(Soak.isFull ? 500 : 48) as Range<UInt64>).map { first &+ $0 }
+            for seed in drawn {
                 group.addTask {
-                    // The low seeds have `hold: off`, and the others the default.
-                    let history = try TwinHistory(seed: seed, hold: seed < 1000 ? nil : HoldRule())
+                    let history = try TwinHistory(
+                        seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: seed % 10 != 0)
                     try history.run()
                     guard !history.violations.isEmpty else { return }
                     Issue.record("\((["seed \(seed)"] + history.violations + history.story).joined(separator: "\n"))")

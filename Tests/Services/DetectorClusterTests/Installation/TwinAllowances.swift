@@ -9,8 +9,21 @@ struct TwinAllowances {
     /// Seconds by which the figures of availability may always differ.
     private static let usualDifference = 10
 
-    /// By episode, the detector that has lost etcd in it, and for how long.
-    var withoutEtcd: [Int: (name: String, seconds: Int)] = [:]
+    struct Episode {
+        let fault: TwinFault
+        let victim: String
+        let seconds: Int
+
+        func affects(_ detector: String) -> Bool { detector == victim || fault == .etcdAway }
+        func isWithoutEtcd(_ detector: String) -> Bool {
+            affects(detector) && [.cutFromEtcd, .silentWatch, .etcdAway].contains(fault)
+        }
+    }
+
+    let hasListen: Bool
+    var episodes: [Int: Episode] = [:]
+    /// By job, the second in which a detector has last ended without answering its ping. That ping is sent again, and may count twice.
+    private(set) var lostAnswers: [NodeIdentity: Int] = [:]
     var tunedEpisodes: Set<Int> = []
     /// By episode, the seconds in which each job was still being learned. etcd has no verdict for that time, so a detector that was
     /// away does not know it.
@@ -20,6 +33,17 @@ struct TwinAllowances {
     /// By episode, the nodes that were unknown to one detector when a detector was restarted.
     var tiedNodes: [Int: Set<String>] = [:]
 
+    init(hasListen: Bool) { self.hasListen = hasListen }
+
+    mutating func noteLostAnswer(of job: NodeIdentity, at second: Int) { lostAnswers[job] = second }
+
+    func delayOfPage(for node: String, inEpisode start: Int) -> Int {
+        guard let episode = episodes[start] else { return 0 }
+        // Detectors that cannot pass pings on find a missed run only when etcd is back.
+        let wait = !hasListen && node.hasPrefix("jobs/") ? episode.seconds : 0
+        return episode.fault.maxDelay + wait + timeToBreakTie(on: node, inEpisode: start)
+    }
+
     /// A restarted detector trusts a node for one more timeout. If only one other detector knows the node, the votes are even for so long.
     func timeToBreakTie(on node: String, inEpisode episode: Int) -> Int {
         tiedNodes[episode]?.contains(node) == true && !tunedEpisodes.isEmpty ? Self.longTimeout : 0
@@ -28,7 +52,7 @@ struct TwinAllowances {
     func secondsOfHistory(of node: String, at detector: String, inEpisode episode: Int) -> Int {
         var seconds = Self.usualDifference
         // A detector without etcd misses the pings that go to the others, and a timeout that is tuned.
-        if let away = withoutEtcd[episode], away.name == detector {
+        if let away = episodes[episode], away.isWithoutEtcd(detector) {
             if tunedEpisodes.contains(episode) { seconds = Self.longTimeout }
             if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds) }
         }

@@ -24,9 +24,22 @@ final class TwinClient {
     private var call: Call?
     /// The single detector gets a command when the cluster has answered. The operator cannot count on it before.
     private var unconfirmed: ((DetectorRun, Instant) -> Void)?
-    private weak var addressee: WholeDetector?
+    private(set) weak var addressee: WholeDetector?
+    private var sentAt = Instant(nanoseconds: 0)
+    /// The detector that has not answered a ping in time, and until when it gets no further one.
+    private var avoided: (name: String, until: Instant)?
 
-    /// A client that is refused, or loses its connection, turns to another detector.
+    /// As the load balancer of the manual has them.
+    static let timeout = Duration.seconds(5)
+    private static let timeToAvoid = Duration.seconds(10)
+
+    /// The job whose ping waits for an answer from this detector.
+    func job(awaiting detector: WholeDetector?) -> NodeIdentity? {
+        guard call != nil, addressee === detector, case .request(let ping)? = messages.first else { return nil }
+        return ping.node.identity
+    }
+
+    /// A client that is refused, loses its connection, or gets no answer to a ping turns to another detector.
     /// - Returns: What it has done, for the message of a failure.
     func proceed(single: WholeDetector, members: [WholeDetector], at now: Instant, using random: inout SplitMix64)
         -> String?
@@ -34,9 +47,18 @@ final class TwinClient {
         guard let message = messages.first else { return nil }
         if let call, let member = addressee?.member {
             follow(call, of: message, at: member, single: single, now: now)
+            if case .request = message, self.call != nil, now - sentAt >= Self.timeout {
+                avoided = addressee.map { ($0.name, now + Self.timeToAvoid) }
+                addressee = nil
+            }
             return nil
         }
-        guard let target = members.randomElement(using: &random) else { return nil }
+        let candidates = members.filter { member in
+            guard case .request = message else { return !member.isFrozen }
+            return member.name != avoided?.name || now >= avoided?.until ?? now
+        }
+        guard let target = candidates.randomElement(using: &random), let member = target.member else { return nil }
+        sentAt = now
         let call = Call()
         let isRetry = exchange(&self.call, with: call) != nil
         addressee = target
@@ -48,10 +70,11 @@ final class TwinClient {
             return "\(ping.node.identity) \(ping.report) to all"
         case .request(let ping):
             if !isRetry { single.run.receive(ping, at: now) }
-            target.member?.report(.ping(PendingPing(ping, receipt: PingReceipt { _ in call.set(.answered) })))
+            member.report(
+                .ping(PendingPing(ping, ticket: member.senders.add { _ in call.set(.answered) }, sentAt: now)))
             return "\(ping.node.identity) \(ping.report) to \(target.name)"
         case .command(let text, _):
-            target.member?.report(.synchronize { call.set($0 == nil ? .synchronized : .refused) })
+            member.report(.synchronize(member.operators.add { call.set($0.problem == nil ? .synchronized : .refused) }))
             return "\(text) at \(target.name)"
         }
     }
@@ -74,7 +97,7 @@ final class TwinClient {
             member.enqueue { member in
                 perform(member.run, member.now)
                 member.publish()
-                member.report(.confirm { call.set($0 == nil ? .answered : .refused) })
+                member.report(.confirm(member.operators.add { call.set($0.problem == nil ? .answered : .refused) }))
             }
         }
     }

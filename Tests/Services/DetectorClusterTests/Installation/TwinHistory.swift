@@ -8,19 +8,6 @@ import PhiHeartbeatProtocol
 /// One random history goes to a single detector without faults, and to three of which one has a fault at a time. The single detector
 /// is the judge.
 final class TwinHistory {
-    private enum Fault: CaseIterable {
-        case killed, emptied, restored, cutFromEtcd, cutFromNodes, cutFromAll, slow, silentWatch, cutFromReceivers,
-            wrongClock, startedWithWrongClock
-
-        /// Seconds by which a page of the cluster may be later. A sender gets 10 s to deliver, and a watch two attempts of 4 s.
-        var maxDelay: Int { [.cutFromReceivers, .silentWatch].contains(self) ? 17 : 10 }
-    }
-    private struct Side {
-        let receivers = [ModelReceiver(.pagerduty), ModelReceiver(.webhook)]
-        /// In this episode, when each node was paged.
-        var pages: [String: [Int]] = [:]
-        var briefPages: Set<String> = []
-    }
     private static let warmUp = 45
     private static let episode = 150
 
@@ -29,7 +16,8 @@ final class TwinHistory {
     private let single: WholeDetector
     private let hold: HoldRule?
     var members: [WholeDetector?] = []
-    private var sides: [Side]
+    private let hasListen: Bool
+    private let judge: TwinJudge
     var nodes: [NodeAnnouncement]
     var sendsOnlyToFirst: Set<NodeIdentity> = []
     private var incarnations = [UInt32](repeating: 1, count: 12)
@@ -39,19 +27,19 @@ final class TwinHistory {
     private var failing: Set<NodeIdentity> = []
     private var backups: [WholeDetector.Folder] = []
     private var second = 0
-    /// Each answer that a client has lost makes it send a ping twice.
-    private var hasLostAnswers = false
     private var hanging: Set<NodeIdentity> = []
-    private var allowances = TwinAllowances()
+    /// These jobs leave out their next run.
+    private var skipping: Set<NodeIdentity> = []
     private var startOfEpisode = 0
-    /// The ids of the incidents that a detector has reported alone, and has then lost with its disk. A chat gets no end for them.
-    private var lostIncidents: Set<String> = []
     /// Forwarded pings, whose senders have no answer yet.
     private var inFlight: [(ping: PendingPing, until: Instant)] = []
-    private(set) var story: [String] = []
-    private(set) var violations: [String] = []
 
-    init(seed: UInt64, hold: HoldRule? = nil) throws {
+    var story: [String] { judge.story }
+    var violations: [String] { judge.violations }
+
+    /// - Parameter hasListen: False if the detectors cannot reach each other. The only fault is then an outage of etcd.
+    init(seed: UInt64, hold: HoldRule? = nil, hasListen: Bool = true) throws {
+        self.hasListen = hasListen
         self.hold = hold
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
@@ -59,10 +47,10 @@ final class TwinHistory {
             try NodeAnnouncement(
                 identity: NodeIdentity(group: $0 < 10 ? "web" : "jobs", name: "n\($0)"), labels: ["rack": "r\($0 / 2)"])
         }
-        let sides = [Side(), Side()]
-        self.sides = sides
+        let judge = TwinJudge(hasListen: hasListen)
+        self.judge = judge
         single = try WholeDetector(
-            "single", replicas: nil, folder: .init(), receivers: sides[0].receivers.map(\.receiver), server: server,
+            "single", replicas: nil, folder: .init(), receivers: judge.single.configuration, server: server,
             hold: hold)
         members = try (0..<3).map { try start($0, in: .init()) }
     }
@@ -71,8 +59,8 @@ final class TwinHistory {
         -> WholeDetector
     {
         try WholeDetector(
-            "d\(index)", replicas: 3, folder: folder, receivers: sides[1].receivers.map(\.receiver), server: server,
-            hold: hold, clockError: clockError)
+            "d\(index)", replicas: 3, folder: folder, receivers: judge.cluster.configuration, server: server,
+            hold: hold, clockError: clockError, hasListen: hasListen)
     }
 
     private var all: [WholeDetector] { [single] + members.compactMap(\.self) }
@@ -85,7 +73,7 @@ final class TwinHistory {
     func run() throws {
         for _ in 0..<Self.warmUp { try step() }
         for _ in 0..<6 where violations.isEmpty { try runEpisode() }
-        if let first = violations.first { story += eventsInEtcd(ofNodesIn: first) }
+        if let first = violations.first { judge.story += eventsInEtcd(ofNodesIn: first) }
     }
 
     func eventsInEtcd(ofNodesIn text: String) -> [String] {
@@ -119,46 +107,54 @@ final class TwinHistory {
     }
 
     private func runEpisode() throws {
-        let fault = draw(Fault.allCases)
+        let fault = hasListen ? draw(TwinFault.allCases) : .etcdAway
         var victim = draw(0..<3)
         if fault == .cutFromReceivers {
             victim = members.firstIndex { $0?.member?.part.standing.isSender == true } ?? victim
         }
         startOfEpisode = second
         let begin = draw(0..<35)
-        let end = begin + draw(1..<(fault.maxDelay > 10 ? 90 : 35))
-        if fault == .cutFromEtcd || fault == .silentWatch {
-            allowances.withoutEtcd[second] = ("d\(victim)", end - begin)
-        }
+        let end = begin + draw(1..<fault.maxSeconds)
+        judge.beginEpisode(at: second, TwinAllowances.Episode(fault: fault, victim: "d\(victim)", seconds: end - begin))
         let clockError = Duration.seconds(draw([-7200, -300, 20, 300, 7200]))
         var folder = fault == .restored && !backups.isEmpty ? backups[victim] : WholeDetector.Folder()
         backups = members.compactMap { $0?.backup }
         for tick in 0..<Self.episode {
             if tick == begin {
-                story.append("\(second): d\(victim) is \(fault) for \(end - begin) s (clock \(clockError))")
-                if fault == .killed || fault == .startedWithWrongClock { folder = members[victim]?.kill() ?? folder }
-                if fault == .emptied || fault == .restored { noteLossOfDisk(of: victim) }
-                if [.killed, .emptied, .restored, .startedWithWrongClock].contains(fault) {
-                    allowances.tiedNodes[startOfEpisode] = Set(allowances.unknownToOne.map(\.description))
-                    members[victim] = nil
-                    if clients.contains(where: { !$0.messages.isEmpty }) { hasLostAnswers = true }
-                }
+                judge.story.append("\(second): d\(victim) is \(fault) for \(end - begin) s (clock \(clockError))")
+                if fault.endsProcess { folder = endProcess(of: victim, by: fault) ?? folder }
                 if fault == .startedWithWrongClock {
                     members[victim] = try start(victim, in: folder, clockError: clockError)
                 }
                 give(members[victim], fault, clockError: clockError)
             } else if tick == end {
-                if end - begin > 12, members[victim]?.member?.clockError == clockError { judgeClock(of: victim) }
-                if fault == .emptied { allowances.unknownToOne.formUnion(stopped.filter { $0.group == "web" }) }
+                if end - begin > 12, members[victim]?.member?.clockError == clockError {
+                    judge.judgeClock(of: victim, in: all, at: second)
+                }
+                if fault == .emptied { judge.allowances.unknownToOne.formUnion(stopped.filter { $0.group == "web" }) }
                 members[victim] = try members[victim] ?? start(victim, in: folder)
                 give(members[victim], nil, clockError: .zero)
             }
             if tick == 15 { try act() }
-            allowances.unknownToOne.formIntersection(stopped)
+            judge.allowances.unknownToOne.formIntersection(stopped)
             try step()
         }
-        judge(maxDelay: fault.maxDelay)
-        try judgeAvailability()
+        judge.judgeEpisode(of: all, nodes, at: second)
+        try judge.judgeAvailability(of: all, nodes, episodeLength: Self.episode)
+    }
+
+    /// - Returns: The state folder, if that outlasts the fault.
+    private func endProcess(of victim: Int, by fault: TwinFault) -> WholeDetector.Folder? {
+        let detector = members[victim]
+        judge.allowances.tiedNodes[startOfEpisode] = Set(judge.allowances.unknownToOne.map(\.description))
+        for job in clients.compactMap({ $0.job(awaiting: detector) }) {
+            judge.allowances.noteLostAnswer(of: job, at: second)
+        }
+        if fault == .rebooted { detector?.member?.stop() }
+        let losesDisk = fault == .emptied || fault == .restored
+        if losesDisk { noteLossOfDisk(of: victim) }
+        members[victim] = nil
+        return losesDisk ? nil : detector?.kill()
     }
 
     private func noteLossOfDisk(of victim: Int) {
@@ -167,12 +163,15 @@ final class TwinHistory {
         }
         let shared = String(decoding: inheritance, as: UTF8.self)
         let own = detector.kill().ledgers.receivers.values.joined().map(\.incident.id)
-        lostIncidents.formUnion(own.filter { !shared.contains($0) })
+        judge.lostIncidents.formUnion(own.filter { !shared.contains($0) })
     }
 
-    private func give(_ detector: WholeDetector?, _ fault: Fault?, clockError: Duration) {
+    private func give(_ detector: WholeDetector?, _ fault: TwinFault?, clockError: Duration) {
         detector?.reachesReceivers = fault != .cutFromReceivers
+        detector?.isDiskFull = fault == .fullDisk
+        if fault == .etcdAway { server.stop() } else if !server.isUp { server.start() }
         guard let member = detector?.member else { return }
+        if fault == .frozen { member.freeze() } else { member.wake() }
         member.etcd.isCut = fault == .cutFromEtcd || fault == .cutFromAll
         member.etcd.isSilent = fault == .silentWatch
         member.etcd.changes.minDelay = .milliseconds(fault == .slow ? draw(200...2500) : 0)
@@ -191,7 +190,7 @@ final class TwinHistory {
             // A cluster shows a forgotten node until the vote is over, and so accepts a pause that a single detector refuses.
             if case .command(let text, _) = clients[2].messages.last, text.hasPrefix("forget") { break }
         }
-        story.append("\(second): stopped are \(stopped), failing \(failing), hanging \(hanging)")
+        judge.story.append("\(second): stopped are \(stopped), failing \(failing), hanging \(hanging)")
     }
 
     private func act(on index: Int) throws {
@@ -205,7 +204,7 @@ final class TwinHistory {
             clients[2].messages.append(
                 .command("\(text) \(selection)") { $0.change(action, selection, sink: ReplySink { _ in }, at: $1) })
         }
-        switch draw(0..<12) {
+        switch draw(0..<14) {
         case 0, 1:
             let request = try PauseRequest(.all(selection), for: .seconds(3600), endsWhenHeard: false, reason: "work")
             command("pause", .pause(request, until: server.now + request.duration), selection)
@@ -215,36 +214,39 @@ final class TwinHistory {
             stopped.insert(identity)
             clients[2].messages.append(.request(Ping(.leaving, of: node)))
         case 5:
-            allowances.tunedEpisodes.insert(startOfEpisode)
+            judge.allowances.tunedEpisodes.insert(startOfEpisode)
             let policy = try draw([Policy(parsing: "timeout=\(TwinAllowances.longTimeout)s"), nil])
-            let change: SharedChange =
-                policy.map { .put(.tuning(level: "suspect", .group("web"), $0)) }
-                ?? .remove(.tuning(level: "suspect", .group("web")))
+            let change = PolicyChange(level: "suspect", scope: .group("web"), policy: policy)
             clients[2].messages.append(
                 .command("tune \(policy?.description ?? "nothing")") { run, now in
-                    var adoption = Adoption(at: now)
-                    adoption.apply(.adopt([change]), to: &run.fleet) { _, _ in .accepted }
-                    run.fleet.sharing?.note(change)
+                    _ = run.fleet.tune([change], repeating: true, at: now)
+                    run.fleet.sharing?.note(change.sharedChange)
                 })
         case 6 where isJob, 7 where isJob: failing.formSymmetricDifference([identity])
         case 8 where isJob: hanging.formSymmetricDifference([identity])
+        case 12 where isJob, 13 where isJob: skipping.insert(identity)
         case 6, 9:
             nodes[index] = try NodeAnnouncement(
                 identity: identity, labels: draw([[:], ["rack": "r9"], ["rack": "r\(index / 2)"]]))
             incarnations[index] += draw(0...1)
-            story.append("\(second): \(identity) has \(nodes[index].labels) in its start \(incarnations[index])")
+            judge.story.append("\(second): \(identity) has \(nodes[index].labels) in its start \(incarnations[index])")
         default: stopped.formSymmetricDifference([identity])
         }
     }
 
     /// A run is so short that its end follows the answer to its start at once.
     private func run(_ job: NodeAnnouncement, through client: TwinClient) throws {
+        guard skipping.remove(job.identity) == nil else {
+            return judge.story.append("\(second): \(job.identity) does not run")
+        }
+        let id = draw([nil, "run-\(second)"])
         let end: Ping.Report = failing.contains(job.identity) ? .failed : .alive
         let reports = hanging.contains(job.identity) ? [.started] : draw([[end], [.started, end]])
         let wrap = draw([TwinClient.Message.request, TwinClient.Message.request, TwinClient.Message.broadcast])
         for report in reports {
             var ping = Ping(report, of: job, interval: 30_000_000_000, reason: "at \(second)")
             ping.options = try JobOptions(texts: ["grace": "8s"])
+            ping.options.runID = id
             client.messages.append(wrap(ping))
         }
     }
@@ -268,117 +270,49 @@ final class TwinHistory {
                 detector?.member?.receive(heartbeat, of: node.identity, labels: node.labels, at: server.now)
             }
         }
-        for detector in all { detector.run.fleet.advance(to: server.now) }
+        for detector in all where !detector.isFrozen { detector.run.fleet.advance(to: server.now) }
         for job in nodes.suffix(2)
         where single.run.detector.status(of: job.key, at: server.now)?.levels[0].verdict == .learning {
-            allowances.learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
+            judge.allowances.learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
         }
         while turn(), server.now < end { server.now = server.now + .milliseconds(50) }
         server.now = end
-        for detector in all { try detector.send { try deliver($0, from: detector) } }
+        for detector in all where !detector.isFrozen {
+            try detector.send { try judge.deliver($0, from: detector, second: second, time: Timestamp(virtual: end)) }
+        }
     }
 
     /// - Returns: Whether there is more to do.
     private func turn() -> Bool {
         for client in clients where !client.messages.isEmpty {
             if let text = client.proceed(single: single, members: reachable, at: server.now, using: &random) {
-                story.append("\(second):     \(text)")
+                judge.story.append("\(second):     \(text)")
             }
         }
         inFlight.removeAll { $0.until <= server.now }
         for case let sender? in members {
-            for pending in exchange(&sender.forwardedPings, with: []) where sender.member?.isCutFromNodes == false {
-                for other in members where other !== sender { other?.member?.receive(pending.ping) }
-                inFlight.append((pending, server.now + PingForwarder.timeToArrive))
-            }
+            if let member = sender.member, !sender.isFrozen { connect(sender, member) }
         }
         return members.map { $0?.member?.turn() }.contains(true) || clients.contains { !$0.messages.isEmpty }
     }
 
-    private func deliver(_ delivery: Delivery, from detector: WholeDetector) throws -> Outcome {
-        let side = detector === single ? 0 : 1
-        let isLog = delivery.receiver.kind == .webhook
-        for message in delivery.messages where isLog {
-            story.append(
-                "\(second):   \(detector.name) sends \(message.phase) \(message.incident.id.suffix(4)): \(message.incident.summary.prefix(70))"
-            )
-            // An alert that is silenced after a second may be over before the cluster has had to send it.
-            for node in message.incident.nodes where side == 0 && message.phase == .silenced {
-                if sides[0].pages[node] == [second - 1] { sides[0].briefPages.insert(node) }
-            }
-            for node in message.incident.nodes where message.phase == .firing {
-                guard message.step == .opened || !sides[side].receivers[1].covers(node) else { continue }
-                // A pause may end before the cluster's sender has heard of it. Its alert has then stayed open.
-                if side == 0, message.isReopened, sides[1].receivers[1].covers(node) { continue }
-                sides[side].pages[node, default: []].append(second)
+    /// Pings and questions go to the `listen` of the other detectors.
+    private func connect(_ sender: WholeDetector, _ member: ClusteredDetector) {
+        let peers = hasListen && !member.isCutFromNodes ? reachable.filter { $0 !== sender } : []
+        for pending in exchange(&sender.forwardedPings, with: []) where !peers.isEmpty {
+            for peer in peers { peer.member?.receive(pending.ping) }
+            inFlight.append((pending, server.now + PingForwarder.timeToArrive))
+        }
+        for answer in exchange(&sender.undeliveredAnswers, with: []) {
+            if inFlight.contains(where: { $0.ping.ticket == answer.ticket }) {
+                sender.undeliveredAnswers.append(answer)
+            } else {
+                member.senders.answer(answer.ticket, with: answer.outcome)
             }
         }
-        return try sides[side].receivers[isLog ? 1 : 0].receive(
-            delivery, second: second, time: Timestamp(virtual: server.now))
-    }
-
-    /// Compares all episodes so far, because a new detector must know the past too.
-    private func judgeAvailability() throws {
-        for start in stride(from: Self.warmUp, to: second, by: Self.episode) {
-            let from = Instant(nanoseconds: 0) + .seconds(start)
-            let figures = try all.map { try $0.availability(from: from, for: .seconds(Self.episode)) }
-            for (member, found) in zip(all, figures).dropFirst() {
-                for node in nodes.map(\.identity.description) {
-                    let tolerance = allowances.secondsOfHistory(of: node, at: member.name, inEpisode: start)
-                    let times = [found[node], figures[0][node]].map { each in
-                        [each?.trusted, each?.suspected, each?.paused, each?.unknown].map { Int($0 ?? 0) }
-                    }
-                    guard zip(times[0], times[1]).contains(where: { abs($0 - $1) > tolerance }) else { continue }
-                    violations.append(
-                        "at \(second) s, \(member.name) has for \(node) from \(start) s: \(times[0]) instead of \(times[1])"
-                    )
-                }
-            }
-        }
-    }
-
-    private func judgeClock(of victim: Int) {
-        for member in all.dropFirst()
-        where !member.problems.contains(where: { $0.text.hasPrefix("the clock of d\(victim)") }) {
-            violations.append("at \(second) s, \(member.name) does not name the clock")
-        }
-    }
-
-    private func judge(maxDelay: Int) {
-        func expect<Value: Equatable>(_ found: Value, _ wanted: Value, _ what: String) {
-            if found != wanted { violations.append("at \(second) s, \(what): \(found) instead of \(wanted)") }
-        }
-        for (wanted, found) in zip(sides[0].receivers, sides[1].receivers) {
-            expect(
-                Set(found.alerts.filter { !lostIncidents.contains($0.key) }.values.flatMap(\.nodes)),
-                Set(wanted.alerts.values.flatMap(\.nodes)),
-                "alerts at \(found.receiver.kind)")
-            expect(found.alerts.values.count { $0.kind == .blind }, 0, "alerts about the cluster")
-        }
-        for member in all.dropFirst() {
-            expect(
-                member.states.filter { $1 != .trusted }, single.states.filter { $1 != .trusted },
-                "states at \(member.name)")
-            expect(member.states.count, single.states.count, "nodes at \(member.name)")
-            expect(member.nodesInIncidents, single.nodesInIncidents, "incidents at \(member.name)")
-            expect(member.headline, single.headline, "headline at \(member.name)")
-            expect(member.exitStatus, single.exitStatus, "exit status at \(member.name)")
-            for node in nodes where !hasLostAnswers {
-                expect(member.details(of: node), single.details(of: node), "\(node.identity) at \(member.name)")
-            }
-        }
-        let notices = all.map { exchange(&$0.failureNotices, with: 0) }
-        expect(notices.dropFirst().sorted()[1], notices[0], "notices of failed runs")
-        let (wanted, found) = (exchange(&sides[0].pages, with: [:]), exchange(&sides[1].pages, with: [:]))
-        let brief = exchange(&sides[0].briefPages, with: [])
-        for (node, times) in wanted {
-            guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
-            let latest = due + maxDelay + allowances.timeToBreakTie(on: node, inEpisode: startOfEpisode)
-            expect(found[node]?.first ?? .max <= latest, true, "\(node) is paged in time")
-        }
-        for (node, times) in found {
-            expect(times.count <= (wanted[node]?.count ?? 0) + 1, true, "at most one repeated page for \(node)")
-            expect(wanted[node] != nil || single.states[node] != .trusted, true, "no page for the healthy \(node)")
+        guard exchange(&sender.asksPeers, with: false) else { return }
+        if peers.contains(where: { !$0.isFrozen && $0.member?.part.status.works(for: sender.name) == true }) {
+            member.notePeerWorks()
         }
     }
 }

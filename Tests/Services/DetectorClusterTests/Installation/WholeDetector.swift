@@ -26,6 +26,9 @@ final class WholeDetector {
     let member: ClusteredDetector?
     var reachesReceivers = true
     var forwardedPings: [PendingPing] = []
+    var undeliveredAnswers: [PingAnswer] = []
+    var asksPeers = false
+    var isDiskFull = false
     /// The notices about failed runs that it has shown.
     var failureNotices = 0
     private var folder: Folder
@@ -41,7 +44,7 @@ final class WholeDetector {
     /// - Parameter replicas: Nil outside a cluster.
     init(
         _ name: String, replicas: Int?, folder: Folder, receivers: [Receiver], server: EtcdServer,
-        hold: HoldRule?, clockError: Duration = .zero
+        hold: HoldRule?, clockError: Duration = .zero, hasListen: Bool = true
     ) throws {
         let levels = try zip(Self.levels, ["timeout=4s", "timeout=1h"]).map {
             try Level(name: $0, policy: Policy(parsing: $1))
@@ -53,6 +56,7 @@ final class WholeDetector {
         member = try replicas.map {
             try ClusteredDetector(
                 name, replicas: $0, state: folder.state, server: server, clockError: clockError,
+                address: hasListen ? name : "",
                 configuration: configuration)
         }
         run = member?.run ?? DetectorRun(configuration, state: folder.state.run, at: server.now)
@@ -81,6 +85,8 @@ final class WholeDetector {
         member.onEvents = { [unowned self] in for event in $0 { journal?.add(own: event, to: availabilityLink) } }
         member.onEffects = { [unowned self] effects in
             forwardedPings += effects.forwardedPings
+            undeliveredAnswers += effects.pingAnswers
+            if effects.asksPeers { asksPeers = true }
             for input in effects.incidents { tracker.apply(input, at: now) }
             for input in effects.journal { journal?.apply(input, to: availabilityLink, time: time) }
             for case .events(let events) in effects.journal { count(events) }
@@ -110,11 +116,13 @@ final class WholeDetector {
     // MARK: What people see
 
     /// The labels of a node, and how the last runs of a job have ended.
-    func details(of node: NodeAnnouncement) -> String {
+    /// - Parameter second: The runs up to this second, and their retries, are left out.
+    func details(of node: NodeAnnouncement, runsSince second: Int?) -> String {
         let labels = member?.part.fleet[node.identity]?.labels ?? run.fleet.labels[node.identity]
         guard let state = states[node.identity.description] else { return "not shown" }
         guard state != .left else { return "left" }
-        let runs = run.detector.inspector.job(of: node.key, at: now)?.runs.suffix(6) ?? []
+        let first = Timestamp(virtual: Instant(nanoseconds: 0) + .seconds(second.map { $0 + 10 } ?? 0)).unixNanoseconds
+        let runs = run.detector.inspector.job(of: node.key, at: now)?.runs.filter { $0.time > first }.suffix(6) ?? []
         return "\(labels) \(runs.map { "\($0.pings) \($0.status) \($0.reason)" })"
     }
 
@@ -164,12 +172,15 @@ final class WholeDetector {
     var nodesInIncidents: Set<Set<String>> { Set(tracker.open.filter { !$0.isSilenced }.map { Set($0.nodes) }) }
     var isDeaf: Bool { member?.part.member.hearing.isDeaf == true }
 
+    var isFrozen: Bool { member?.frozenSince != nil }
+
     // MARK: Time
 
     /// Call it once a second.
     func send(deliver: (Delivery) throws -> Outcome) throws {
         if let standing = member?.part.standing {
             for event in availabilityLink.dequeueEvents() { folder.book.apply(event) }
+            reconciler.note(isCovered: standing.isCovered(at: now), at: now, time: time)
             reconciler.assume(standing.role(of: name, at: now), inheritance: standing.inheritance, at: now, time: time)
         } else {
             let events = run.dequeueMessages(at: now)
@@ -180,7 +191,9 @@ final class WholeDetector {
         var beacon = Beacon(epoch: 1, sequence: 0, levels: [:])
         beacon.holds = run.holds.map { $0 ?? "all" }
         tracker.apply(.beacon(beacon), at: now)
+        tracker.apply(.blindness(.stateStore, isDiskFull ? "The disk is full" : nil), at: now)
         let update = tracker.advance(to: now, time: time)
+        member?.troubles = tracker.open.filter(\.impairsDetector).map(\.summary)
         if !update.isEmpty, tracker.hasSnapshot {
             let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: time)
             member?.report(.published(update.notices.map { EventMessage($0) { _ in place } }))

@@ -52,6 +52,11 @@ final class ClusteredDetector {
     /// How far the clock of its machine is ahead.
     var clockError: Duration
     var receivers: [ReceiverStatus] = []
+    var troubles: [String] = []
+    let senders = WaitingClients<PingOutcome>()
+    let operators = WaitingClients<ClusterLink.Answer>()
+    /// Since when its process does not run. Its reports wait meanwhile, as requests do in the system's queues.
+    private(set) var frozenSince: Instant?
     var onEffects: (ClusterEffects) -> Void = { _ in }
     var onEvents: ([EventMessage]) -> Void = { _ in }
 
@@ -61,6 +66,7 @@ final class ClusteredDetector {
     private var requests: DelayQueue<(ClusteredDetector) -> Void>
     private var orders: DelayQueue<EtcdOrder>
     private var news: DelayQueue<EtcdNews>
+    private var answersOfPeers: [ClusterPart.Input] = []
     private var nextStep = Instant(nanoseconds: .min)
 
     static let joinWithin = DetectorRun.joinWithin
@@ -69,6 +75,7 @@ final class ClusteredDetector {
     /// - Parameter configuration: With the levels `suspect` and `evict`. Nil gives them timeouts of 3 s and 6 s.
     init(
         _ name: String, replicas: Int, state: State, server: EtcdServer, clockError: Duration = .zero,
+        address: String = "",
         configuration: Detector<AdaptiveModel>.Configuration? = nil
     ) throws {
         let levels = try [("suspect", 3), ("evict", 6)].map {
@@ -90,7 +97,7 @@ final class ClusteredDetector {
             retention: configuration.rules.all.retention.map { .nanoseconds($0) } ?? .seconds(3600),
             joinWithin: Self.joinWithin, tokens: state.memory.tokens)
         part = ClusterPart(
-            member, ClusterStatus(name: "c", detector: name), state.memory, address: "", incidentLevel: nil,
+            member, ClusterStatus(name: "c", detector: name), state.memory, address: address, incidentLevel: nil,
             seed: server.random.next(),
             machineOffset: configuration.wallOffset, at: server.now)
         let identity = ClusterIdentity(
@@ -112,7 +119,7 @@ final class ClusteredDetector {
     // MARK: Nodes
 
     func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, labels: [String: String] = [:], at now: Instant) {
-        guard !isCutFromNodes, shards.contains(heartbeat.key.firstByte) else { return }
+        guard !isCutFromNodes, frozenSince == nil, shards.contains(heartbeat.key.firstByte) else { return }
         if heartbeat.isPing, let job = try? NodeAnnouncement(identity: node, labels: labels) {
             return receive(Ping(heartbeat, of: job, reason: nil))
         }
@@ -144,8 +151,24 @@ final class ClusteredDetector {
     /// Runs on the detector loop, after the requests so far.
     func enqueue(_ work: @escaping (ClusteredDetector) -> Void) { requests.put([work], at: server.now) }
 
+    func freeze() { frozenSince = now }
+
+    func wake() {
+        if let start = frozenSince.take() { run.apply(.ignoredSilence(from: start, to: now)) }
+    }
+
+    /// As at SIGTERM.
+    func stop() {
+        let effects = part.stop()
+        carryOut(effects)
+        session.leave(after: effects.orders)
+    }
+
+    func notePeerWorks() { answersOfPeers.append(.peerWorks) }
+
     /// - Returns: Whether it has more to do.
     func turn() -> Bool {
+        guard frozenSince == nil else { return false }
         let now = server.now
         if now >= nextStep { publish() }
         for _ in 0..<10 {
@@ -156,8 +179,8 @@ final class ClusteredDetector {
             if !etcd.isBusy { session.turn(orders.drain(at: now)) { news.put([$0], at: etcd.now) } }
             let inputs =
                 reports.drain(at: now).map(ClusterPart.Input.detector) + news.drain(at: now).map(ClusterPart.Input.etcd)
-            guard !inputs.isEmpty || now >= nextStep else { break }
-            step(inputs)
+            guard !inputs.isEmpty || !answersOfPeers.isEmpty || now >= nextStep else { break }
+            step(inputs + exchange(&answersOfPeers, with: []))
         }
         let areQueuesEmpty = reports.isEmpty && requests.isEmpty && orders.isEmpty && news.isEmpty
         return !areQueuesEmpty || etcd.hasChanges || nextStep - now < .milliseconds(25)
@@ -174,9 +197,14 @@ final class ClusteredDetector {
         var condition = ClusterLink.Condition()
         condition.heldGroups = run.holds.sorted { $0 ?? "" < $1 ?? "" }
         condition.receivers = receivers
+        condition.troubles = troubles
         let effects = part.step(
             [.machineOffset(Self.wallOffset + clockError.nanoseconds), .condition(condition)] + inputs, at: now)
         nextStep = part.nextStep
+        carryOut(effects)
+    }
+
+    private func carryOut(_ effects: ClusterEffects) {
         // An optimised build has no assertions.
         if !effects.journal.isEmpty, case let nodes = part.member.table.unexplainedNodes, !nodes.isEmpty {
             Issue.record("no rule explains the verdicts on \(nodes)")
@@ -186,7 +214,7 @@ final class ClusteredDetector {
         if !effects.requests.isEmpty {
             enqueue { [all = effects.requests] in for request in all { $0.apply(request) } }
         }
-        for reply in effects.replies { reply() }
+        for answer in effects.answers { operators.answer(answer.ticket, with: answer) }
         orders.put(effects.orders, at: now)
         refusal = effects.refusal?.description ?? refusal
         onEffects(effects)

@@ -81,12 +81,15 @@ final class DetectorRun {
         for input in DetectorInput.separatingPings(in: [heartbeat], at: now) { apply(input) }
     }
 
-    func receive(_ ping: Ping, at now: Instant) { _ = Self.admit(ping, to: &fleet, at: now) }
+    func receive(_ ping: Ping, at now: Instant) { _ = Self.admit(PendingPing(ping), to: &fleet, at: now) }
 
-    static func admit(_ ping: Ping, to fleet: inout WatchedFleet<AdaptiveModel>, at now: Instant) -> PingOutcome {
+    static func admit(_ pending: PendingPing, to fleet: inout WatchedFleet<AdaptiveModel>, at now: Instant)
+        -> PingOutcome
+    {
+        let ping = pending.ping
         guard ping.report != .leaving || fleet.detector.knows(ping.node.key) else { return .accepted }
         if fleet.isNews(inPing: ping.node) { _ = fleet.announce(ping.node, at: now) }
-        fleet.receive(ping, at: now)
+        fleet.receive(ping, sentAt: pending.sentAt, at: now)
         return .accepted
     }
 

@@ -168,7 +168,7 @@ final class EtcdConnection: ClusterStore {
         return failures >= 2
     }
 
-    func usedShareOfQuota() -> Double? { nil }
+    func health() -> EtcdHealth? { nil }
     func backOff() { busyUntil = now + .milliseconds(700) }
     func noteSuccess() { failures = 0 }
 }

@@ -92,7 +92,9 @@ private final class StoredHistory {
             if let answer { answers.append(answer) }
             // The store's own thread does this once a second.
             if Bool.random(using: &random) { try? store?.checkpoint() }
-            if backedUp == nil, let store, store.loss == nil, Int.random(in: 0..<4, using: &random) == 0 { try? backUp() }
+            if backedUp == nil, let store, store.loss == nil, Int.random(in: 0..<4, using: &random) == 0 {
+                try? backUp()
+            }
         }
         return answers
     }
@@ -119,13 +121,17 @@ private final class StoredHistory {
             try store?.perform { try $0.emptyLog() }
             try damagePage()
             // A backup either is refused, or can be restored.
-            if (try? backUp()) != nil {
+            let isRefused = (try? backUp()) == nil
+            if !isRefused {
                 #expect(throws: Never.self, context) {
                     try Backup.restore(backupFile, into: folder.path + "/trial", at: 1)
                 }
             }
             world.service.retryStore()
+            try storePages()
             try world.restart()
+            // A detector that repairs its state store while it runs still knows its tunings.
+            if isRefused { #expect(try world.view().tunings == judge.view().tunings, context) }
             return try judgeDamage()
         }
         return true

@@ -1,14 +1,18 @@
 // The inputs that only jobs have. No heartbeat passes through this file.
 
 extension Detector {
-    /// - Returns: Nil for the start of a run, which is neither a success nor a failure.
+    /// - Returns: Nil for the start of a run, which is neither a success nor a failure, and for a ping that is out of date.
     @discardableResult
     package mutating func receive(_ ping: JobPing, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome? {
+        let known = nodes.slot(of: ping.key)
+        if let known, nodes.job(known)?.isOutdated(ping, at: nodes.wallTime(of: now)) == true {
+            jobs.note(outdated: ping, known, in: &nodes, clocks: &clocks, at: now)
+            return nil
+        }
         guard ping.report != .started else {
             jobs.start(ping, in: &nodes, clocks: &clocks, at: now, into: &events)
             return nil
         }
-        let known = nodes.slot(of: ping.key)
         let outcome = applyEnd(ping, at: now, into: &events)
         count(outcome, known, at: now)
         return outcome

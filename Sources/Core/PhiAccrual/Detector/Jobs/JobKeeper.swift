@@ -28,6 +28,15 @@ struct JobKeeper {
         nodes.emitChanges(slot, since: before, clocks: clocks, at: now, into: &events)
     }
 
+    /// Such a ping changes no verdict. It may end an open run, and with it that run's deadline.
+    func note<Model>(
+        outdated ping: JobPing, _ slot: Int, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks,
+        at now: Instant
+    ) {
+        change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
+        clocks.jobChanged(slot, in: nodes, at: now)
+    }
+
     private func beginWatching<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
         nodes.beginLife(slot)
         nodes[slot].lastArrival = now.nanoseconds
@@ -117,6 +126,11 @@ struct JobKeeper {
     }
 
     // MARK: The job of a node
+
+    /// Makes the node a job that has only the terms of the configuration.
+    func beginJob<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
+        change(slot, in: &nodes, at: now) { _, _ in }
+    }
 
     /// Applies the configuration to a job, or to an expected node that it makes one: a job that never ran is missed too.
     /// - Returns: Whether the job has changed.
