@@ -85,7 +85,7 @@ struct PingOrder: Sendable {
 
     /// The detector has read no pings in this time. ZeroMQ does not say when a ping has arrived, so the next ones may be that old.
     mutating func noteGap(from start: Instant, to end: Instant) {
-        guard end - start >= Self.minStall else { return }
+        guard end - start > Self.minStall else { return }
         let earlier = stall.flatMap { $0.upperBound >= start ? $0.lowerBound : nil }
         stall = min(earlier ?? start, start)...end
     }
@@ -218,8 +218,11 @@ struct PingOrder: Sendable {
                 guard let since = ping.waitedSince, let arrival = ping.arrival else { return false }
                 let readAt = ping.entry.at + (ping.entry.waited ?? 0)
                 let sentAfter = readAt - (arrival - since).nanoseconds
-                return view.mark(of: node)?.at ?? .min > sentAfter
-                    || known.contains { $0.at >= sentAfter && $0.waited == nil && $0.saysSame(as: ping.entry) }
+                let later = known.filter { $0.at >= sentAfter }
+                // A checkpoint may have replaced the keys from that time.
+                let isReplaced =
+                    later.count == known.count && later.count > 1 && view.mark(of: node)?.at ?? .min > sentAfter
+                return isReplaced || later.contains { $0.waited == nil && $0.saysSame(as: ping.entry) }
             }
             guard !repeated.isEmpty else { return nil }
             answers += repeated.compactMap { $0.pending.answer(.accepted) }

@@ -37,6 +37,11 @@ struct TwinAllowances {
 
     mutating func noteLostAnswer(of job: NodeIdentity, at second: Int) { lostAnswers[job] = second }
 
+    /// A detector that is cut off from all notices that when its nodes time out. Until then, it takes a missing ping for a missed run.
+    func mayBlame(_ node: String, inEpisode start: Int) -> Bool {
+        node.hasPrefix("jobs/") && episodes[start]?.fault == .cutFromAll && !tunedEpisodes.isEmpty
+    }
+
     func delayOfPage(for node: String, inEpisode start: Int) -> Int {
         guard let episode = episodes[start] else { return 0 }
         // Detectors that cannot pass pings on find a missed run only when etcd is back.
@@ -55,6 +60,9 @@ struct TwinAllowances {
         if let away = episodes[episode], away.isWithoutEtcd(detector) {
             if tunedEpisodes.contains(episode) { seconds = Self.longTimeout }
             if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds) }
+        }
+        if let away = episodes[episode], away.affects(detector), mayBlame(node, inEpisode: episode) {
+            seconds += away.seconds
         }
         return seconds + (learningTimes[episode]?[node] ?? 0) + timeToBreakTie(on: node, inEpisode: episode)
     }

@@ -86,7 +86,7 @@ final class TwinClient {
         if stage != .sent { unconfirmed.take()?(single.run, now) }
         switch stage {
         case .sent: break
-        case .refused: addressee = nil
+        case .refused: if now - sentAt >= .seconds(1) { addressee = nil }
         case .answered:
             messages.removeFirst()
             self.call = nil

@@ -72,7 +72,8 @@ final class TwinHistory {
 
     func run() throws {
         for _ in 0..<Self.warmUp { try step() }
-        for _ in 0..<6 where violations.isEmpty { try runEpisode() }
+        // The fifth outage of etcd in a row would count as flapping, so its alert would stay open.
+        for _ in 0..<(hasListen ? 6 : 4) where violations.isEmpty { try runEpisode() }
         if let first = violations.first { judge.story += eventsInEtcd(ofNodesIn: first) }
     }
 

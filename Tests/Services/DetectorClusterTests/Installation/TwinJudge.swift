@@ -144,7 +144,7 @@ final class TwinJudge {
         }
         for (node, times) in found {
             let count = wanted[node]?.count ?? 0
-            expect(count > 0, true, "only the cluster pages for \(node)")
+            expect(count > 0 || allowances.mayBlame(node, inEpisode: start), true, "only the cluster pages for \(node)")
             // A new sender may repeat the last message. Without etcd, each detector writes to a chat.
             expect(
                 times.count <= (episode.fault == .etcdAway ? 3 * count : count) + 1, true,
