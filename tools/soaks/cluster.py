@@ -53,11 +53,11 @@ class Site:
         self.everywhere("all nodes", lambda number: list(self.states(number).values()) == ["trusted"] * 10)
         self.start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
-    def start_etcd(self, number: int) -> Program:
+    def start_etcd(self, number: int, *options: str) -> Program:
         address = f"http://{self.hosts[number].address}"
         return self.hosts[number].start(
             require("/usr/bin/etcd", "etcd-server"), f"--name=m{number}", f"--data-dir=m{number}", f"--advertise-client-urls={address}:2379",
-            f"--listen-peer-urls={address}:2380", f"--initial-advertise-peer-urls={address}:2380", *self.etcd_options)
+            f"--listen-peer-urls={address}:2380", f"--initial-advertise-peer-urls={address}:2380", *self.etcd_options, *options)
 
     def start_detector(self, number: int) -> Program:
         host, keys = self.hosts[number], self.run.folder / f"d{number}/keys"
@@ -251,7 +251,7 @@ def outages(run: Run) -> None:
 
 
 def isolation(run: Run) -> None:
-    """the sender is cut off from all, and pages only for itself"""
+    """the sender is cut off from all, and reports only itself"""
     site = Site(run)
     site.prepare()
     # The sender then knows its nodes well enough to hold their suspicions.
@@ -263,7 +263,7 @@ def isolation(run: Run) -> None:
     until("the ends", lambda: site.messages("members", "closed") and site.messages("etcd", "closed"))
     site.check(["n2"])
     subjects = {each["data"]["subject"] for each in site.sent()}
-    run.expect(subjects == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
+    run.expect(subjects - {"cut-off"} == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
 
 
 def full_disk(run: Run) -> None:
@@ -281,6 +281,8 @@ def full_disk(run: Run) -> None:
     site.prepare()
     site.death("n2", "the sender's disk is full")
     until("the loss of the state store", lambda: "lost" in site.ask(sender, "status")["state_store"])
+    until("the warning", lambda: site.messages("impaired-members"))
+    run.expect(not site.messages("state-store"), "no page for trouble that the others cover")
     filler.unlink()
     site.detectors[sender].line("persistence works again")
     site.detectors[sender].kill()
@@ -288,6 +290,36 @@ def full_disk(run: Run) -> None:
     site.detectors[sender] = site.start_detector(sender)
     site.detectors[sender].line("joined the cluster")
     site.check(["n2"])
+
+
+def reboots(run: Run) -> None:
+    """each machine is away for two minutes, with its detector and its member of etcd"""
+    site = Site(run)
+    for number in range(3):
+        site.etcd[number].stop()
+        assert site.detectors[number].stop() == 0
+        other = (number + 1) % 3
+        until("the note in the status", lambda: f"waits for d{number}" in site.phi(other, "status").stdout)  # noqa: B023
+        time.sleep(1 if run.short else 120)
+        site.etcd[number] = site.start_etcd(number)
+        site.detectors[number] = site.start_detector(number)
+        site.detectors[number].line("joined the cluster")
+        await_votes(site, "web/n9", "trusted")
+    run.expect(not site.sent(), f"no message at all: {site.sent()}")
+    site.death("n2", "after the reboots")
+
+
+def etcd_member(run: Run) -> None:
+    """a dead member of etcd is named, and is replaced as the manual says"""
+    site = Site(run)
+    site.etcd[2].kill()
+    site.everywhere("the member's name", lambda number: "lacks its member m2" in site.phi(number, "status").stdout)
+    shutil.rmtree(run.folder / "m2")
+    member = next(line for line in site.call(0, "etcdctl", "member", "list").stdout.splitlines() if ", m2, " in line).split(",")[0]
+    for words in (["remove", member], ["add", "m2", f"--peer-urls=http://{site.hosts[2].address}:2380"]):
+        until(f"etcdctl member {words[0]}", lambda: site.call(0, "etcdctl", "member", *words).returncode == 0)  # noqa: B023
+    site.etcd[2] = site.start_etcd(2, "--initial-cluster-state=existing")
+    site.everywhere("a status without that member", lambda number: "lacks its member" not in site.phi(number, "status").stdout)
 
 
 def pings_of(site: Site, number: int, job: str) -> int:
@@ -335,8 +367,8 @@ def secrets(run: Run) -> None:
 
 
 def upgrade(run: Run) -> None:
-    """a cluster of version 0.5.0 is upgraded one detector at a time"""
-    site = Site(run, program=earlier_program(run.folder / "source"))
+    """a cluster of version 0.6.0 is upgraded one detector at a time"""
+    site = Site(run, program=earlier_program(run.folder / "source", "d7e52b26"))
     site.prepare()
     site.death("n8", "before the upgrade")
     until("the page in etcd", lambda: "acknowledged" in site.call(0, "etcdctl", "get", "/phi/shop/alerts").stdout)
@@ -412,4 +444,4 @@ def strained_etcd(run: Run) -> None:
     run.expect(etcd.metric(0, 'grpc_server_started_total{grpc_method="Authenticate"') == 1, "one login is enough")
 
 
-Run(__doc__).main(replacement, two_replicas, restore, outages, isolation, full_disk, secrets, upgrade, total_loss, strained_etcd)
+Run(__doc__).main(replacement, two_replicas, restore, outages, isolation, full_disk, reboots, etcd_member, secrets, upgrade, total_loss, strained_etcd)

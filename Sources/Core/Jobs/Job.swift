@@ -75,15 +75,6 @@ package struct Job: Hashable, Sendable {
     /// A run that began before the last success is not the one that is due.
     package var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
 
-    /// Whether a run that ends now is too late to be the one that is due.
-    func hasMissedRun(at now: Int64) -> Bool {
-        guard let due, let dueTimes else { return false }
-        guard case .interval(let interval) = dueTimes else {
-            return now >= dueTimes.earliestEnd(ofRunDueAt: dueTimes.following(due))
-        }
-        return now.subtractingSaturated(due) > interval / 2
-    }
-
     // MARK: Terms
 
     package mutating func configure(_ terms: JobTerms, at now: Int64) {
@@ -346,16 +337,6 @@ package struct Job: Hashable, Sendable {
     private mutating func postpone(by time: Int64) {
         postponement = postponement.addingSaturated(time)
         margin = margin.addingSaturated(time)
-    }
-
-    /// When the run that is due most likely ends, and until when that would be no surprise; nil if that is unknown.
-    var usualEnd: ClosedRange<Int64>? {
-        guard let due else { return nil }
-        let usual = lateness.usual
-        let median = due.addingSaturated(usual?.lowerBound ?? 0)
-        // While little is known, the margin says more than the few delays do.
-        let share = due.addingSaturated(margin / 3)
-        return median...max(median, share, due.addingSaturated(usual?.upperBound ?? 0))
     }
 }
 

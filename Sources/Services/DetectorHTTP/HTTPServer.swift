@@ -108,12 +108,12 @@ extension Channel {
     /// The system knows when a request has arrived, even if this process was frozen then.
     fileprivate var timeSinceLastByte: Duration {
         get async {
-            #if os(Linux)
-                let info = try? await (self as? any SocketOptionProvider)?.getTCPInfo().get()
-                return .milliseconds(info?.tcpi_last_data_recv ?? 0)
-            #else
+            guard let socket = self as? any SocketOptionProvider, let (level, name) = TCPTimes.option else {
                 return .zero
-            #endif
+            }
+            let times: EventLoopFuture<TCPTimes> = socket.unsafeGetSocketOption(
+                level: SocketOptionLevel(level), name: name)
+            return (try? await times.get())?.sinceLastByte ?? .zero
         }
     }
 }

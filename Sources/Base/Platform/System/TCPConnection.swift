@@ -170,6 +170,23 @@ extension TCPConnection {
     }
 #endif
 
+/// The beginning of the kernel's `tcp_info`, as the value of a socket option.
+package struct TCPTimes: Sendable {
+    private var words = InlineArray<14, UInt32>(repeating: 0)
+
+    /// Nil on other systems than Linux.
+    package static var option: (level: Int32, name: Int32)? {
+        #if os(Linux)
+            return (Int32(IPPROTO_TCP), TCP_INFO)
+        #else
+            return nil
+        #endif
+    }
+
+    /// The time since the system has last received data. This is `tcpi_last_data_recv`.
+    package var sinceLastByte: Duration { .milliseconds(words[13]) }
+}
+
 /// An IPv4 or IPv6 address with its port.
 struct SocketAddress {
     /// The 28 bytes of a `sockaddr_in6` or fewer, and zeros.

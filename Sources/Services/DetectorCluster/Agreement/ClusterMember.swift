@@ -133,6 +133,8 @@ struct ClusterMember: Sendable {
         guard let (since, revision) = table[own: node]?.awaited, arrival > since else { return }
         table[own: node]?.heardAtRevision = revision
         table[own: node]?.awaited = nil
+        // This detector has never suspected the job. So its vote cites an old run, which would end no alert.
+        if table[own: node]?.transitions[0]?.isJob == true { notices.append(NodeNotice(.runSucceeded, node)) }
         examineSoon(node)
     }
 

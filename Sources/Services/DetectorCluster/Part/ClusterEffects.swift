@@ -47,4 +47,18 @@ struct ClusterMemory: Sendable {
     var position: FeedPosition?
     var alerts: Alerts?
     var keptPings: [NodeIdentity: [OrderedPing]] = [:]
+
+    /// The detector has all events up to this revision.
+    mutating func note(revision: Int64, in view: ClusterView) {
+        position = FeedPosition(epoch: view.epoch, revision: max(revision, position?.revision ?? 0))
+    }
+
+    /// - Returns: The alerts that the next sender inherits; nil while the cluster's id is unknown.
+    mutating func note(alertsIn view: ClusterView) -> [UInt8]? {
+        guard let id else { return nil }
+        let former = alerts?.id == id ? alerts?.ledgers : nil
+        let ledgers = view.alerts ?? Array((former ?? "").utf8)
+        alerts = Alerts(id: id, ledgers: String(decoding: ledgers, as: UTF8.self))
+        return ledgers
+    }
 }

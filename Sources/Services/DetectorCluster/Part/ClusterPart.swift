@@ -170,12 +170,12 @@ struct ClusterPart: Sendable {
             if changes.contains(where: { $0.meaning == .alerts }) { rememberAlerts() }
             sharing.follow(changes, for: &member, at: now, time: time)
             receive(common: member.keys.events(in: versions, epoch: member.view.epoch).map(\.message))
-            notePosition(member.view.revision)
+            memory.note(revision: member.view.revision, in: member.view)
         case .renewed(let check): renewedAt = check.at
         case .current(let check, let revision):
             contact.noteProof(of: check)
             participation.standing.currentAt = check.at
-            notePosition(revision)
+            memory.note(revision: revision, in: member.view)
         case .committed(let revision, let limits):
             let writer = contact.noteCommit(in: revision, limits, at: now)
             if let revision, writer == .pings { sharing.pings.noteCommit(in: revision) }
@@ -283,7 +283,9 @@ struct ClusterPart: Sendable {
         member.table.advance(
             aloneSince: aloneSince, holds: member.registration.holds,
             getsPingsSince: getsPings ? standing.peerWorkedAt : nil, to: now, time: time)
-        if participation.takesPart, now - member.connected >= ClusterMember.timeToShareJobs { reviewJobs() }
+        if participation.takesPart, now - member.connected >= ClusterMember.timeToShareJobs {
+            sharing.reviewJobs(of: &member, at: now, time: time)
+        }
         // Labels that only this detector has heard go to etcd first.
         if participation.takesPart, member.notices.pending.isEmpty {
             member.requests += member.table.dequeueMissedLabels(at: now)
@@ -296,16 +298,6 @@ struct ClusterPart: Sendable {
         effects.incidents += ClusterIncidents.blindness(alone: member, status, standing, at: now)
         effects.incidents += ClusterIncidents.blindness(ofCluster: member, status, etcdHealth, time: time)
         noteProblems()
-    }
-
-    private mutating func reviewJobs() {
-        for node in member.table.dequeueJobsToReview(at: now) {
-            guard let history = sharing.history(of: node, for: member, at: time) else {
-                member.table.receive(review: [], of: node)
-                continue
-            }
-            member.requests.append(.reviewRuns(history))
-        }
     }
 
     private mutating func noteProblems() {
@@ -413,17 +405,8 @@ struct ClusterPart: Sendable {
 
     // MARK: To the state folder
 
-    private mutating func notePosition(_ revision: Int64) {
-        memory.position = FeedPosition(
-            epoch: member.view.epoch, revision: max(revision, memory.position?.revision ?? 0))
-    }
-
     private mutating func rememberAlerts() {
-        guard let id = memory.id else { return }
-        let former = memory.alerts?.id == id ? memory.alerts?.ledgers : nil
-        let ledgers = member.view.alerts ?? Array((former ?? "").utf8)
-        participation.standing.inheritance = ledgers
-        memory.alerts = ClusterMemory.Alerts(id: id, ledgers: String(decoding: ledgers, as: UTF8.self))
+        if let ledgers = memory.note(alertsIn: member.view) { participation.standing.inheritance = ledgers }
     }
 
     private mutating func remember() {

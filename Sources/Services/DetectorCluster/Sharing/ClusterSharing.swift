@@ -90,8 +90,19 @@ struct ClusterSharing: Sendable {
         member.requests.append(.catchUp(state))
     }
 
+    /// Asks the detector for the bad runs that no one was told of.
+    func reviewJobs(of member: inout ClusterMember, at now: Instant, time: Timestamp) {
+        for node in member.table.dequeueJobsToReview(at: now) {
+            if let history = history(of: node, for: member, at: time) {
+                member.requests.append(.reviewRuns(history))
+            } else {
+                member.table.receive(review: [], of: node)
+            }
+        }
+    }
+
     /// Nil if the detector does not watch the job, or nothing has happened to it.
-    func history(of node: NodeIdentity, for member: ClusterMember, at time: Timestamp) -> JobHistory? {
+    private func history(of node: NodeIdentity, for member: ClusterMember, at time: Timestamp) -> JobHistory? {
         member.isWatched(node) ? member.view.history(of: node, kept: pings.kept(of: node), at: time) : nil
     }
 

@@ -267,10 +267,9 @@ struct HeartbeatIntake: ~Copyable {
     // MARK: Pings
 
     /// Gives the detector a ping that came by HTTP or from the cluster. For the limit on new nodes, all of these are one connection.
-    mutating func apply<Model>(_ pending: PendingPing, to fleet: inout WatchedFleet<Model>, at now: Instant)
-        -> PingOutcome
+    mutating func apply<Model>(_ next: PendingPing, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome
     {
-        fleet.watches(pending.ping.node.key) ? admit(pending, from: nil, to: &fleet, at: now) : .otherShard
+        fleet.watches(next.ping.node.key) ? admit(next, from: nil, to: &fleet, at: now) : .otherShard
     }
 
     private mutating func admit<Model>(

@@ -129,9 +129,18 @@ struct NodeRecovery {
                 "cannot read from the state store what was learned about \(unread); they start without it",
                 metadata: ["count": "\(result.unread)"])
         }
+        result.obsoleteChanges += restorePauses(into: &detector, instant: instant)
+        return result
+    }
+
+    /// - Returns: The changes that remove the pauses of unknown nodes.
+    private func restorePauses<Model>(into detector: inout Detector<Model>, instant: (Int64) -> Instant)
+        -> [StoreChange]
+    {
+        var obsolete: [StoreChange] = []
         for pause in found.pauses {
             guard detector.knows(pause.key) else {
-                result.obsoleteChanges.append(.resumption(pause.key))
+                obsolete.append(.resumption(pause.key))
                 continue
             }
             let (until, began) = (instant(pause.until), pause.began > 0 ? instant(pause.began) : nil)
@@ -139,7 +148,7 @@ struct NodeRecovery {
                 Pause(began: began, until: until, reason: pause.reason, endsWhenHeard: pause.endsWhenHeard),
                 of: pause.key)
         }
-        return result
+        return obsolete
     }
 }
 

@@ -61,6 +61,9 @@ struct TwinAllowances {
             if tunedEpisodes.contains(episode) { seconds = Self.longTimeout }
             if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds) }
         }
+        // A detector that has lost its disk reads the past from etcd, which has learned of a death only when it was back.
+        let hasLostDisk = episodes.contains { $0 > episode && $1.victim == detector && $1.fault.losesDisk }
+        if let away = episodes[episode], away.fault == .etcdAway, hasLostDisk { seconds += away.seconds }
         if let away = episodes[episode], away.affects(detector), mayBlame(node, inEpisode: episode) {
             seconds += away.seconds
         }

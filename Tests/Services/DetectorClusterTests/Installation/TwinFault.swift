@@ -4,6 +4,7 @@ enum TwinFault: CaseIterable {
     case cutFromEtcd, cutFromNodes, cutFromAll, cutFromReceivers, silentWatch, etcdAway
     case wrongClock, startedWithWrongClock
 
+    var losesDisk: Bool { self == .emptied || self == .restored }
     var endsProcess: Bool { [.killed, .emptied, .restored, .rebooted, .startedWithWrongClock].contains(self) }
 
     var maxSeconds: Int {

@@ -152,10 +152,9 @@ final class TwinHistory {
             judge.allowances.noteLostAnswer(of: job, at: second)
         }
         if fault == .rebooted { detector?.member?.stop() }
-        let losesDisk = fault == .emptied || fault == .restored
-        if losesDisk { noteLossOfDisk(of: victim) }
+        if fault.losesDisk { noteLossOfDisk(of: victim) }
         members[victim] = nil
-        return losesDisk ? nil : detector?.kill()
+        return fault.losesDisk ? nil : detector?.kill()
     }
 
     private func noteLossOfDisk(of victim: Int) {
