@@ -34,7 +34,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
-    case store  // compares a detector that is killed, restored, and damaged with one that never stops: 20 or 1,000 times
+    case store  // drives a state store through faults, beside a detector that never stops: 20 or 1,000 times
     case twins  // simulates one detector beside three that fail, and compares them: 48 times, or with 500 new seeds
     case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
 

@@ -90,7 +90,8 @@ final class StoredWorld {
 
     func ask<Answer: Codable & Sendable>(_ request: ControlRequest) throws -> Answer {
         if client == nil { client = try ControlClient(endpoint: stage.stage.control) }
-        return try client!.request(ControlFrame(request), within: testTimeout)
+        let answer: Answer? = try client?.request(ControlFrame(request), within: testTimeout)
+        return try #require(answer)
     }
 
     /// - Returns: The answer to a request; nil if it was refused, or the step is no request.
