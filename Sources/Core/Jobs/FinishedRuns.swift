@@ -5,13 +5,15 @@ import PhiBinaryCoding
 struct FinishedRuns: Hashable, Sendable {
     private struct Run: Hashable, Sendable {
         let id: UInt64
-        /// In Unix nanoseconds.
+        /// In Unix nanoseconds. It is the earliest time if the job uses this identifier again and again.
         let end: Int64
     }
 
     private static let maxCount = 8
     /// After this time, an identifier stands for a new run. Some jobs use one again, such as the name of the weekday.
     private static let memory = 60 * Job.minute
+    /// A client repeats an end within this time. A later end with the same identifier is that of another run.
+    private static let timeToRepeat = Job.minute / 2
 
     /// The oldest first.
     private var runs: [Run] = []
@@ -22,7 +24,8 @@ struct FinishedRuns: Hashable, Sendable {
 
     mutating func insert(_ id: UInt64?, at now: Int64) {
         guard let id else { return }
-        runs = (runs.filter { $0.id != id } + [Run(id: id, end: now)]).suffix(Self.maxCount)
+        let isReused = runs.contains { $0.id == id && now.subtractingSaturated($0.end) > Self.timeToRepeat }
+        runs = (runs.filter { $0.id != id } + [Run(id: id, end: isReused ? .min : now)]).suffix(Self.maxCount)
     }
 }
 

@@ -231,7 +231,10 @@ struct FleetTable: Sendable {
         aloneSince: Timestamp?, holds: [GroupName], getsPingsSince: Instant? = nil, to now: Instant, time: Timestamp
     ) {
         if aloneSince != nil, !isAlone { findCandidates(at: now) }
-        isolation.advance(aloneSince: aloneSince, holds: holds, hasNews: !candidates.isEmpty, in: rows, to: now)
+        isolation.advance(
+            aloneSince: aloneSince, holds: holds, hasNews: !candidates.isEmpty, in: rows,
+            isPaused: { [plan = pauses.plan] in plan?.pause(of: $0.identity, labels: $0.labels, at: now) != nil },
+            to: now)
         isolation.getsPingsSince = getsPingsSince
         if isAlone { lastAlone = now }
         for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }

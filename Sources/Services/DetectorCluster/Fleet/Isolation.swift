@@ -27,12 +27,14 @@ struct Isolation: Sendable {
 
     /// - Parameters:
     ///   - holds: The groups whose suspicions the detector holds.
+    ///   - isPaused: A paused node is never suspected, so its verdict does not show that it is heard.
     ///   - hasNews: Whether an own verdict waits to be shown. Without one, and without a hold, no node is missed.
     mutating func advance(
-        aloneSince: Timestamp?, holds: [GroupName], hasNews: Bool, in rows: FleetRows, to now: Instant
+        aloneSince: Timestamp?, holds: [GroupName], hasNews: Bool, in rows: FleetRows, isPaused: (FleetRow) -> Bool,
+        to now: Instant
     ) {
         self.aloneSince = aloneSince
-        isCutOff = isAlone && (hasNews || !holds.isEmpty) && Self.missesNearlyAllNodes(in: rows, holds: holds)
+        isCutOff = isAlone && (hasNews || !holds.isEmpty) && Self.missesNearlyAllNodes(in: rows, holds: holds, isPaused)
         if isCutOff { lastCutOff = now }
     }
 
@@ -60,10 +62,12 @@ struct Isolation: Sendable {
     }
 
     /// A node of a held group counts as missed. Nodes that are known to be down do not count at all.
-    private static func missesNearlyAllNodes(in rows: FleetRows, holds: [GroupName]) -> Bool {
+    private static func missesNearlyAllNodes(in rows: FleetRows, holds: [GroupName], _ isPaused: (FleetRow) -> Bool)
+        -> Bool
+    {
         var missed = 0
         var heard = 0
-        for row in rows.all {
+        for row in rows.all where !isPaused(row) {
             guard let own = row.own?.transitions[0], !own.isJob, row.levels[0].shown.verdict != .suspected else {
                 continue
             }

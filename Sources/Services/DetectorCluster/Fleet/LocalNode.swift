@@ -46,7 +46,14 @@ struct LocalNode: Sendable {
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
             case (_, .restored): break
-            case (.left, _), (.forgotten, _), (.suspected, .failureReported), (.suspected, .runTimeout): newsAt = now
+            case (.left, _), (.forgotten, _), (.suspected, .failureReported): newsAt = now
+            // The end of the run may have gone to another detector at any time since its start.
+            case (.suspected, .runTimeout):
+                let start = transition.run?.started ?? transition.place.at
+                newsAt =
+                    now
+                    - .nanoseconds(
+                        max(0, transition.place.at.unixNanoseconds.subtractingSaturated(start.unixNanoseconds)))
             // The end of a split closes connections, too.
             case (.suspected, .connectionClosed): newsAt = now - SelfObservation.reconnectionTime
             // A detector that was in the cluster from shortly before the run was due has missed no ping.

@@ -11,12 +11,13 @@ struct Redundancy {
 
     /// Whether each node has a sound detector, even if this one is none.
     func covers(_ detector: String) -> Bool {
+        // An older detector would not send the warning.
+        if let sender = view.sender.value, view.detectors[sender]?.value?.version ?? 0 < 4 { return false }
         let others = view.detectors.keys.filter { $0 != detector }
         let unsound = 1 + others.count { !isSound($0) }
         return unsound < min(view.definition.value?.replicas ?? 1, others.count + 1)
     }
 
-    /// An older detector would not pass the warning on, so it covers for no other one.
     private func isSound(_ detector: String) -> Bool {
         view.detectors[detector]?.value?.isListening == true && !view.isDeaf(detector)
             && view.reports[detector]?.troubles == []
@@ -39,8 +40,8 @@ struct Redundancy {
     func missingDetectors(of cluster: String) -> String? {
         let names = view.missingMembers.filter { !isRebooting($0) }
         return names.first.map {
-            "The cluster \(cluster) lacks \(names.joined(separator: ", ")): start or replace it, "
-                + "or remove it with 'etcdctl del \(view.keys.member($0))'"
+            "The cluster \(cluster) lacks \(names.joined(separator: ", ")): that detector is down, or cannot reach etcd. "
+                + "If it is gone for good, replace it, or remove it with 'etcdctl del \(view.keys.member($0))'"
         }
     }
 

@@ -129,6 +129,38 @@ import Testing
         }
     }
 
+    @Test func `do not take a run for hung whose end went to the others`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        let job = try NodeAnnouncement(identity: NodeIdentity(group: "jobs", name: "backup"), labels: [:])
+        func send(_ report: Ping.Report) throws {
+            var ping = Ping(report, of: job, interval: .seconds(86_400), reason: nil)
+            ping.options = try JobOptions(texts: ["max_duration": "40s"])
+            history.members[0]?.member?.receive(ping)
+            try history.wait(2)
+        }
+        try send(.alive)
+        try send(.started)
+        history.members[2]?.member?.etcd.isCut = true
+        try send(.alive)
+        try history.wait(15)
+        history.server.stop()
+        try history.wait(60)
+        #expect(history.story.filter { $0.contains("jobs/backup is down") } == [])
+    }
+
+    @Test func `report the nodes of a lost zone, if one of them is left`() throws {
+        let history = try TwinHistory(seed: 1, hold: HoldRule())
+        try history.wait(60)
+        history.server.stop()
+        history.members[0] = nil
+        history.members[1] = nil
+        for node in 0..<7 { history.stop(node) }
+        try history.wait(70)
+        #expect(history.story.contains { $0.contains("d2 sends firing") && $0.contains("7 of 10 nodes") })
+        #expect(!history.story.contains { $0.contains("misses most") })
+    }
+
     @Test func `let another one send what the sender cannot deliver`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)

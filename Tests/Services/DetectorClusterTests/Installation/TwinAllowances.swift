@@ -46,7 +46,14 @@ struct TwinAllowances {
         guard let episode = episodes[start] else { return 0 }
         // Detectors that cannot pass pings on find a missed run only when etcd is back.
         let wait = !hasListen && node.hasPrefix("jobs/") ? episode.seconds : 0
-        return episode.fault.maxDelay + wait + timeToBreakTie(on: node, inEpisode: start)
+        return delayOfSender(inEpisode: start) + wait + timeToBreakTie(on: node, inEpisode: start)
+    }
+
+    /// A detector that cannot deliver for the second time in ten minutes takes the receiver to be down, and waits for a minute.
+    func delayOfSender(inEpisode start: Int) -> Int {
+        guard let episode = episodes[start] else { return 0 }
+        let failures = episodes.count { $1.fault == .cutFromReceivers && $1.victim == episode.victim }
+        return episode.fault.maxDelay + (episode.fault == .cutFromReceivers && failures > 1 ? 50 : 0)
     }
 
     /// A restarted detector trusts a node for one more timeout. If only one other detector knows the node, the votes are even for so long.
@@ -59,7 +66,7 @@ struct TwinAllowances {
         // A detector without etcd misses the pings that go to the others, and a timeout that is tuned.
         if let away = episodes[episode], away.isWithoutEtcd(detector) {
             if tunedEpisodes.contains(episode) { seconds = Self.longTimeout }
-            if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds) }
+            if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds + Self.usualDifference) }
         }
         // A detector that has lost its disk reads the past from etcd, which has learned of a death only when it was back.
         let hasLostDisk = episodes.contains { $0 > episode && $1.victim == detector && $1.fault.losesDisk }

@@ -11,6 +11,8 @@ final class TwinJudge {
         let receivers = [ModelReceiver(.pagerduty), ModelReceiver(.webhook)]
         /// In this episode, when each node was paged.
         var pages: [String: [Int]] = [:]
+        /// These have also those whose page the cluster need not repeat.
+        var pagedNodes: Set<String> = []
         var briefPages: Set<String> = []
         /// In this episode, the alerts about detectors.
         var ownAlerts: [Incident] = []
@@ -61,6 +63,7 @@ final class TwinJudge {
                 side.briefPages.insert(node)
             }
             for node in incident.nodes where message.phase == .firing {
+                side.pagedNodes.insert(node)
                 guard message.step == .opened || !side.receivers[1].covers(node) else { continue }
                 // A pause may end before the cluster's sender has heard of it. Its alert has then stayed open.
                 if side === single, message.isReopened, cluster.receivers[1].covers(node) { continue }
@@ -136,6 +139,7 @@ final class TwinJudge {
     private func judgePages(in episode: TwinAllowances.Episode) {
         let wanted = exchange(&single.pages, with: [:])
         let brief = exchange(&single.briefPages, with: [])
+        let paged = exchange(&single.pagedNodes, with: [])
         let found = exchange(&cluster.pages, with: [:])
         for (node, times) in wanted {
             guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
@@ -143,7 +147,7 @@ final class TwinJudge {
             expect(found[node]?.first ?? .max <= latest, true, "\(node) is paged in time")
         }
         for (node, times) in found {
-            let count = wanted[node]?.count ?? 0
+            let count = wanted[node]?.count ?? (paged.contains(node) ? 1 : 0)
             expect(count > 0 || allowances.mayBlame(node, inEpisode: start), true, "only the cluster pages for \(node)")
             // A new sender may repeat the last message. Without etcd, each detector writes to a chat.
             expect(
@@ -159,8 +163,9 @@ final class TwinJudge {
         if [.frozen, .fullDisk, .cutFromEtcd, .etcdAway].contains(episode.fault), episode.seconds > 60 {
             expect(alerts.isEmpty, false, "no one is warned")
         }
-        // The role goes round while a detector cannot deliver, and each one waits for its turn.
         let silence = max(cluster.longestTimeWithoutAliveCall, second - cluster.lastAliveCall)
-        expect(silence <= episode.fault.maxDelay + 3, true, "the dead man's switch waits for \(silence) s")
+        expect(
+            silence <= allowances.delayOfSender(inEpisode: start) + 3, true,
+            "the dead man's switch waits for \(silence) s")
     }
 }

@@ -43,6 +43,18 @@ private let day = RunningJob.day
     }
 }
 
+@Suite struct `A job that gives all its runs one identifier` {
+    @Test func `is found when a run hangs`() throws {
+        var job = try RunningJob(every: 600)
+        job.details.terms.maxDuration = 60_000_000_000
+        job.details.runID = 5
+        for run in 0..<3 { job.ping(at: Double(run) * 600) }
+        job.start(at: 1500)
+        job.advance(to: 1700)
+        #expect(job.suspicions == [1560])
+    }
+}
+
 @Suite struct `A job whose learned state is lost` {
     @Test func `waits for its next run, and not for a heartbeat`() throws {
         var detector = try RunningJob().detector
