@@ -26,7 +26,7 @@ class Runner(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
         shutil.copytree(HERE.parents[1] / "tools/lib", self.root / "tools/lib")
-        for name in ("test", "debug-flags.txt"):
+        for name in ("swift", "test", "debug-flags.txt"):
             shutil.copy(HERE.parents[1] / "tools" / name, self.root / "tools")
         self.program(".build/debug/phiPackageTests.xctest", f'exec "{sys.executable}" "{HERE}/fake_tests.py" "$@"')
         for name in (".build/debug/phi", ".venv/bin/python", "bin/swift", *(f"tools/{name}" for name in ("outside", "compat", "commands", "pages", "setup"))):
