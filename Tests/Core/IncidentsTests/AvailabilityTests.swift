@@ -53,10 +53,7 @@ private struct Past {
     }
 
     private func stored(_ message: EventMessage) -> AvailabilityEvent {
-        let event = AvailabilityEvent(json: message.json, topic: message.topic, at: message.place.at.unixNanoseconds) {
-            _ in
-            message.labels
-        }
+        let event = AvailabilityEvent(json: message.json, topic: message.topic, at: message.place.at.unixNanoseconds)
         guard let event else { preconditionFailure("availability reads each event of these tests") }
         return event
     }
