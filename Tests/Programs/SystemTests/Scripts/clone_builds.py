@@ -44,7 +44,7 @@ class Clone(unittest.TestCase):
         self.clone = self.home / "a clone"
         write_program(self.home / "bin/swift", SWIFT)
         write_program(self.clone / "tools/setup", "#!/bin/sh\n")
-        for tool in ("phi", "build", "debug-flags.txt"):
+        for tool in ("phi", "build", "swift", "debug-flags.txt"):
             shutil.copy(ROOT / "tools" / tool, self.clone / "tools")
         for name in ("Sources/A/a.swift", "Sources/A/b.swift", "Models/any.json", "Package.swift", "README.md", "../builds"):
             (self.clone / name).parent.mkdir(parents=True, exist_ok=True)

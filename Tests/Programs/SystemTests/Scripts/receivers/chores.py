@@ -241,17 +241,19 @@ def locked(run):
 
 
 def locked_at_start(run):
-    """a detector that had to start without its nodes asks for a restart, and does not report that all is well"""
+    """a detector that starts from a copy of a locked database has its nodes, and saves its changes when the lock ends"""
     site = Site(run)
     assert get(site.address, "/beat/jobs/backup?every=1d")[0] == 200
     stop(site)
     with contextlib.closing(sqlite3.connect(run.folder / "state/phi.sqlite")) as connection:
         connection.execute("BEGIN IMMEDIATE")
         site.start()
-    until("the advice", lambda: "restart the detector to load them" in site.open(1)[0]["summary"])
-    stop(site)
+        assert states(site) == {"jobs/backup": "trusted"}
+        site.phi("pause", "jobs/backup", "--for=1h")
+    site.program.line("persistence works again")
+    site.kill()
     site.start()
-    assert states(site) == {"jobs/backup": "trusted"}
+    assert states(site) == {"jobs/backup": "paused"}
 
 
 def full_disk(run):
