@@ -58,7 +58,7 @@ extension BinaryWriter {
             write(ping)
         case .sharedJob(let job, let key, let now):
             begin(.sharedJob, now, key)
-            write(job)
+            write(bytes: job.bytes)
         case .absence(let key, let time, let now):
             begin(.absence, now, key)
             write(time.nanoseconds)
@@ -157,6 +157,10 @@ extension DetectorInput {
         case .sharedJob:
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
+            // Recordings have the bytes that detectors exchange.
+            let layout = reader.layout
+            reader.layout = min(layout, SharedJob.layout)
+            defer { reader.layout = layout }
             self = .sharedJob(try reader.state(), of: key, at: now)
         case .absence:
             let now = try reader.instant()

@@ -177,7 +177,7 @@ private struct Past {
         let labels = ["to": "left", "prev": "x", "sequence": "x", "cause": "restored", "from": "left", "rack": "2"]
         past.set("g/a", .trusted, at: 10, labels: labels)
         past.set("g/b", .trusted, at: 10)
-        past.set("g/a", .forgotten, at: 30)
+        past.set("g/a", .forgotten, at: 30, labels: labels)
         let rack = try NodeSelection(groups: [], nodes: [], labels: ["rack=2"])
         #expect(try past.answer(at: 99) { $0.nodes = rack }.nodes.map(\.seconds.trusted) == [20])
         past.book.trim(at: Past.time(1030))

@@ -68,10 +68,10 @@ extension EventMessage {
     private var table = FleetTable(levels: ["suspect"])
     private let lastContact = Timestamp(virtual: instant(100))
 
-    /// The cluster and the detector trust six nodes in the group `large`, and three in `small`.
+    /// The cluster and the detector trust fifteen nodes in the group `large`, and three in `small`.
     init() throws {
         table.receive(state: [], at: instant(0), time: Timestamp(virtual: instant(0)))
-        for (group, count) in [("large", 6), ("small", 3)] {
+        for (group, count) in [("large", 15), ("small", 3)] {
             for number in 0..<count {
                 table.receive(common: try decide(.trusted, on: "\(group)/n\(number)", at: 0), at: instant(0))
             }

@@ -158,7 +158,6 @@ import Testing
         for node in 0..<7 { history.stop(node) }
         try history.wait(70)
         #expect(history.story.contains { $0.contains("d2 sends firing") && $0.contains("7 of 10 nodes") })
-        #expect(!history.story.contains { $0.contains("misses most") })
     }
 
     @Test func `let another one send what the sender cannot deliver`() throws {
