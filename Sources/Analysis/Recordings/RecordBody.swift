@@ -58,7 +58,8 @@ extension BinaryWriter {
             write(ping)
         case .sharedJob(let job, let key, let now):
             begin(.sharedJob, now, key)
-            write(bytes: job.bytes)
+            // Recordings have the bytes that detectors exchange, without a length.
+            for byte in job.bytes { write(byte) }
         case .absence(let key, let time, let now):
             begin(.absence, now, key)
             write(time.nanoseconds)
@@ -157,10 +158,7 @@ extension DetectorInput {
         case .sharedJob:
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
-            // Recordings have the bytes that detectors exchange.
-            let layout = reader.layout
-            reader.layout = min(layout, SharedJob.layout)
-            defer { reader.layout = layout }
+            reader.layout = min(reader.layout, SharedJob.layout)
             self = .sharedJob(try reader.state(), of: key, at: now)
         case .absence:
             let now = try reader.instant()
