@@ -55,6 +55,25 @@ import Testing
         }
     }
 
+    @Test func `loses nothing with the page of an index`() throws {
+        let scratch = try prepared()
+        let query = "SELECT rootpage FROM sqlite_master WHERE type = 'index' AND tbl_name = 'tunings'"
+        let page = try #require(try Database(path: scratch.database).integer(of: query))
+        let start = Int(page - 1) * 4096
+        try scratch.corrupt { $0.replaceSubrange(start..<start + 4096, with: repeatElement(0, count: 4096)) }
+        let found = try scratch.open(at: 5000).found
+        #expect(found.tunings.count == 1 && scratch.damaged.count == 1 && scratch.lost.isEmpty)
+    }
+
+    @Test func `has a note of its losses that a person may have edited`() throws {
+        let scratch = try prepared()
+        let note = URL(fileURLWithPath: scratch.path + "/lost")
+        try Data("some pauses\r\n\r\na part of the history\r\n".utf8).write(to: note)
+        #expect(scratch.lost.hasSuffix("Lost: some pauses; a part of the history"))
+        try Data(repeating: UInt8(ascii: "x"), count: 2_000_000).write(to: note)
+        #expect((1000..<3000).contains(scratch.lost.utf8.count))
+    }
+
     @Test func `with another table of the same name keeps the other tables`() throws {
         let scratch = try prepared()
         try scratch.execute("DROP TABLE event_blocks; CREATE TABLE event_blocks (a)")

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiDurableFiles
+import PhiHeartbeatProtocol
 import PhiPlatform
 
 /// The file `lost` in a state folder, with a line for each thing that damage has cost. It is a problem until a person deletes the file.
@@ -10,6 +11,9 @@ package struct LossNote: Sendable {
     static let lastChanges = "the last events and changes before the detector stopped"
 
     private static let maxLines = 20
+    /// People may write anything into the file, and its text goes into each status. Both limits are in bytes.
+    private static let maxSize = 64 << 10
+    private static let maxLineSize = 2000
 
     private let file: DurableFile
 
@@ -17,6 +21,7 @@ package struct LossNote: Sendable {
 
     /// One sentence without a full stop; nil if nothing is lost.
     package var problem: String? {
+        let lines = lines
         guard !lines.isEmpty else { return nil }
         // The advice comes first, because an alert cuts a long sentence.
         return
@@ -26,10 +31,10 @@ package struct LossNote: Sendable {
     }
 
     private var lines: [String] {
-        let text = String(decoding: (try? file.read()) ?? [], as: UTF8.self)
-        return text.split(separator: "\n").prefix(Self.maxLines).map { String($0).trimmedSetting }.filter {
-            !$0.isEmpty
-        }
+        let bytes = ReadableFile(path: file.path)?.bytes(upTo: Self.maxSize) ?? []
+        let all = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        let filled = all.map { String($0).trimmedSetting }.filter { !$0.isEmpty }
+        return filled.prefix(Self.maxLines).map { $0.cut(to: Self.maxLineSize) }
     }
 
     func add(_ losses: [String]) throws(StoreError) {

@@ -55,12 +55,13 @@ struct Salvage {
     }
 
     /// A page may have lost rows and still be readable. SQLite's maps of free and used pages have no rows, so they do not count.
+    /// The scan has read every page of the table, so a page that cannot be read at all belongs to an index, which is built anew.
     private func isSound(_ table: String) throws -> Bool {
         var findings: [Substring] = []
         let ended: Void? = try Self.unlessDamaged {
             try source.run("PRAGMA quick_check(\(table))") { findings += $0.text(at: 0).split(separator: "\n") }
         }
-        let harmless = ["ptr map", "ptrmap", "*** in database"]
+        let harmless = ["ptr map", "ptrmap", "btreeInitPage", "*** in database"]
         return ended != nil && findings.allSatisfy { line in line == "ok" || harmless.contains { line.contains($0) } }
     }
 
