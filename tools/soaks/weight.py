@@ -25,7 +25,7 @@ from served import HTTPDetector
 # say in its commit message what that pays for.
 MAX_BYTES_PER_NODE = 2400
 MAX_ALLOCATIONS_PER_HEARTBEAT = 0.2
-MAX_ALLOCATIONS_PER_EVENT = {"detector": 44, "watcher": 21}
+MAX_ALLOCATIONS_PER_EVENT = {"detector": 36, "watcher": 21}
 MAX_CALLS_PER_BATCHED_HEARTBEAT = 0.5
 MAX_CALLS_PER_LONE_HEARTBEAT = 15.5
 

@@ -81,9 +81,13 @@ public struct LabelsTooLong: Error, Hashable, Sendable, CustomStringConvertible 
 extension NodeKey {
     /// The first eight bytes of the SHA-256 of `group/name`.
     package init(of identity: NodeIdentity) {
-        let text = Array(identity.description.utf8)
-        var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
-        crypto_hash_sha256(&hash, text, UInt64(text.count))
-        self.init(rawValue: hash.prefix(8).reduce(0) { $0 << 8 | UInt64($1) })
+        var text = identity.description
+        let rawValue: UInt64 = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Int(crypto_hash_sha256_BYTES)) {
+            hash in
+            guard let start = hash.baseAddress else { preconditionFailure("a hash has bytes") }
+            text.withUTF8 { _ = crypto_hash_sha256(start, $0.baseAddress, UInt64($0.count)) }
+            return UnsafeRawPointer(start).loadUnaligned(as: UInt64.self).bigEndian
+        }
+        self.init(rawValue: rawValue)
     }
 }

@@ -151,7 +151,7 @@ struct EventLog: Sendable {
     }
 
     private mutating func count(_ transition: TransitionMessage) {
-        var counts = counts[transition.level] ?? [:]
+        var counts = counts.removeValue(forKey: transition.level) ?? [:]
         // The first event of a node decreases no count: the node was in none.
         if let before = counts[transition.from], before > 0, transition.place.previous != 0 {
             counts[transition.from] = before - 1
