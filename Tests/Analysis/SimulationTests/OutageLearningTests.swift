@@ -190,6 +190,17 @@ private struct PunctualNode {
                 == true)
     }
 
+    @Test func `a timeout that was long before a silence is not blamed on it`() throws {
+        var node = PunctualNode()
+        var watch = try DefaultDetector(policy: "threshold=5,after=3.2x")
+        node.live(20, in: &watch)
+        let before = watch.timeout("a")
+        node.stop(19, in: &watch)
+        node.live(2, in: &watch)
+        let long = try #require(watch.detector.inspector.longTimeout(of: .named("a")))
+        #expect(long.timeout == before && long.explanation(afterSilence: 0).contains("learned from only"))
+    }
+
     @Test(arguments: [1, 3]) func `a long timeout says why, and for how long`(outages: Int) throws {
         var node = PunctualNode()
         var watch = try DefaultDetector()

@@ -237,6 +237,12 @@ import Testing
         #expect(warning([usual]) == nil && warning([usual, capped]) == nil && warning([usual, ordered]) == nil)
         #expect(warning([usual, longest])?.contains("up to 101 intervals") == true)
         #expect(warning([capped, capped])?.contains("the longest timeout that the policy allows") == true)
+        // The outlook already says when a timeout will leave its maximum.
+        let settling = TuneAnswer(
+            level: "evict", effectivePolicy: .init(policy: .phi(8), origin: Origin(.tune)),
+            timeouts: summary(of: [capped]),
+            afterDay: summary(of: [usual]).range)
+        #expect(settling.warning == nil)
         #expect(warning([ordered])?.contains("the level before it") == true)
         #expect(warning([longest, capped], source: .standard) == nil)
         #expect(warning([NodeTimeout(timeout: .seconds(3), interval: .milliseconds(20))]) == nil)
@@ -251,7 +257,7 @@ import Testing
             whatIf.sentences == [
                 "A replay of the last 10 min at level suspect, for the 5 nodes that would change:",
                 "current policy  phi=8: 2 false suspicions in 1000 heartbeats, "
-                    + "half of all silent nodes would be suspected within 1 s, 90 % of them within 2 s",
+                    + "half of all silent nodes would be suspected within 1 s of their crash, 90 % of them within 2 s",
                 "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, detection time unknown",
             ])
     }

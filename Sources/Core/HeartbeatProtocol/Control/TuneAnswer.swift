@@ -90,8 +90,9 @@ package struct TimeoutSummary: Sendable {
         }
         let staysAtMaximum = afterDay?.atMaximum == afterDay?.nodes
         if settled.all > 0, settled.atMaximum == settled.all {
-            let consequence = staysAtMaximum ? "so their timeouts do not adapt" : "but some will get a shorter one"
-            warnings.append("all nodes have the longest timeout that the policy allows, \(consequence)")
+            if staysAtMaximum {
+                warnings.append("each node has the longest timeout that the policy allows, so no timeout adapts")
+            }
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
                 "the level before it has the same timeout for all nodes, and this level may not suspect a node earlier")

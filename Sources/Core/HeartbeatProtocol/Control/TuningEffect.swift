@@ -45,8 +45,8 @@ package struct TuningEffect: Codable, Hashable, Sendable {
         case isEstimate = "estimate"
     }
 
-    /// Both sides of the trade, such as "no suspicions instead of 8, and no alerts instead of 5. A silent crash is found after 35 s instead
-    /// of 15 s."
+    /// Both sides of the trade, such as "no suspicions instead of 8, and no alerts instead of 5. A silent crash is found 35 s after
+    /// the last heartbeat instead of 15 s."
     package var comparison: String {
         var text = Self.compare(after.suspicions, with: before.suspicions, "suspicion")
         if let old = before.alerts, let new = after.alerts, old + new > 0 {
@@ -57,7 +57,8 @@ package struct TuningEffect: Codable, Hashable, Sendable {
         else {
             return text
         }
-        return "\(text) A silent crash is found after \(new)\(new == old ? ", as now" : " instead of \(old)")."
+        return
+            "\(text) A silent crash is found \(new) after the last heartbeat\(new == old ? ", as now" : " instead of \(old)")."
     }
 
     private static func compare(_ new: Int, with old: Int, _ noun: String) -> String {

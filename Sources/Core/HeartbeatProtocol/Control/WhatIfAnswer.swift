@@ -94,7 +94,7 @@ extension WhatIfAnswer {
                 return "detection time unknown"
             }
             return
-                "half of all silent nodes would be suspected within \(median.formattedDuration), "
+                "half of all silent nodes would be suspected within \(median.formattedDuration) of their crash, "
                 + "90 % of them within \(p90.formattedDuration)"
         }
         func line(_ label: String, _ outcome: Outcome) -> String {

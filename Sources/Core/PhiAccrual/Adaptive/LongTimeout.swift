@@ -31,7 +31,17 @@ extension AdaptiveModel {
         let minimum = bounds.minimum(under: rules[0], isYoung: levels[0].isYoung)
         let nearMinimum = minimum.addingSaturated(minimum / 4)
         guard minimum > 0, timeout > nearMinimum else { return nil }
-        let cause = cause(of: TimeSpan(wholeNanoseconds: timeout), at: levels[0], under: rules[0])
+        var cause = cause(of: TimeSpan(wholeNanoseconds: timeout), at: levels[0], under: rules[0])
+        if case .silence = cause {
+            // A silence widens the scale. It is to blame only if the usual scale would give a shorter timeout.
+            var calm = self
+            var calmLevels = levels
+            var states = calmLevels.mutableSpan
+            var group = GroupLateness()
+            calm.age(byGaps: 0)
+            calm.updateLevels(rules, &states, after: nil, timestampUncertainty: 0, in: &group)
+            if let calmTimeout = states[0].timeout, calmTimeout >= timeout { cause = .fewHeartbeats(samples) }
+        }
         var long = LongTimeout(timeout: timeout, minimum: minimum, cause: cause)
         switch cause {
         case .batches, .regularStall, .start, .slowDetector: break

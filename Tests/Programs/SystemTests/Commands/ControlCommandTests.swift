@@ -97,9 +97,9 @@ extension SystemTests {
                 prints: [
                     "A replay of the last 10 min at level suspect, for the 1 node that would change:",
                     "current policy  phi=8: 1 false suspicion in 1000 heartbeats, "
-                        + "half of all silent nodes would be suspected within 1.25 s, 90 % of them within 3 s",
+                        + "half of all silent nodes would be suspected within 1.25 s of their crash, 90 % of them within 3 s",
                     "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, "
-                        + "half of all silent nodes would be suspected within 2 s, 90 % of them within 4 s",
+                        + "half of all silent nodes would be suspected within 2 s of their crash, 90 % of them within 4 s",
                 ])
         }
 
