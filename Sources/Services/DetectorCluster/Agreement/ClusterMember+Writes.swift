@@ -31,8 +31,7 @@ extension ClusterMember {
         if parts.isEmpty {
             // Another detector may have written the same notices.
             conditions = [.unchanged(keys.nodeNotices, since: view.revision)]
-            notices.dropOutdated(in: table)
-            parts = notices.pending.prefix(limit).map {
+            parts = noticesToWrite().prefix(limit).map {
                 Transaction(operations: [events.put($0, after: view.revision, in: keys)])
             }
         }

@@ -6,6 +6,8 @@ import PhiHeartbeatProtocol
 ///
 /// It compares the keys with what they should be, and proposes the difference. It does not need to know how a transaction ended: the keys are
 /// compared again, and each write is conditional on what it was derived from. So a transaction may fail, be lost, or arrive late.
+///
+/// Only this type changes its state. The exception is `table`, which owns the rules for what is shown, and offers its own operations.
 struct ClusterMember: Sendable {
     let name: String
     let levels: [String]
@@ -18,7 +20,7 @@ struct ClusterMember: Sendable {
     private(set) var lease: Int64 = 0
     /// When it got its lease, or when the cluster's epoch began, whichever is later.
     private(set) var joined = Instant(nanoseconds: 0)
-    var registration = Registration()
+    private(set) var registration = Registration()
     private(set) var owners = ShardOwners(among: [], replicas: 0)
     var shards = WatchedShards()
     var hearing = Hearing()
@@ -31,8 +33,8 @@ struct ClusterMember: Sendable {
     var requests: [ClusterLink.Request] = []
     var doubts = Doubts()
     /// When it last connected to etcd.
-    var connected = Instant(nanoseconds: 0)
-    var notices = PendingNotices()
+    private(set) var connected = Instant(nanoseconds: 0)
+    private(set) var notices = PendingNotices()
     private var packer = OwnTransition.Packer()
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
@@ -138,6 +140,17 @@ struct ClusterMember: Sendable {
         examineSoon(node)
     }
 
+    /// - Parameter started: When this run of the detector began.
+    /// - Returns: Since when some detector of the cluster has always listened, in Unix nanoseconds.
+    mutating func noteCatchUp(ofRunSince started: Timestamp) -> Int64 {
+        let others = view.detectors.values.compactMap { $0.value?.since }
+        let since = registration.since ?? others.reduce(started.unixNanoseconds, min)
+        registration.since = min(since, started.unixNanoseconds)
+        return since
+    }
+
+    mutating func note(settings: [String: String]) { registration.settings = settings }
+
     mutating func note(isListening: Bool, holds: [GroupName], at now: Instant) {
         notListeningSince = isListening ? nil : notListeningSince ?? now
         if notListeningSince.map({ now - $0 >= Self.toleratedPause }) ?? true { registration.isListening = isListening }
@@ -146,6 +159,27 @@ struct ClusterMember: Sendable {
     }
 
     // MARK: etcd
+
+    mutating func noteConnection(at now: Instant) { connected = now }
+
+    /// An event of the cluster's feed.
+    mutating func receive(common event: EventMessage, at now: Instant) {
+        notices.note(common: event, at: now)
+        notices.dropFailure(quotedIn: event, own: table)
+        table.receive(common: event, at: now)
+    }
+
+    /// Replaces all verdicts of the cluster. `FleetTable` explains the parameters.
+    mutating func receive(state: [EventMessage], restoredUpTo: UInt64, at now: Instant, time: Timestamp) {
+        for event in state { notices.note(common: event, at: nil) }
+        table.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)
+    }
+
+    /// The notices that the cluster's feed lacks, and that still hold.
+    mutating func noticesToWrite() -> [NodeNotice] {
+        notices.dropOutdated(in: table)
+        return notices.pending
+    }
 
     /// Continues with a new copy of all keys.
     mutating func replace(_ view: ClusterView, lease: Int64, at now: Instant) {

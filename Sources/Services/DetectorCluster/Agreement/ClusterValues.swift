@@ -50,12 +50,16 @@ struct ClusterDefinition: Codable, Hashable, Sendable {
 
 /// A living detector.
 struct Registration: Codable, Hashable, Sendable {
+    /// The first version that knows the keys `runs` and `reports`, and takes pings from other detectors.
+    static let versionWithRuns = 3
+    /// The first version that tells other detectors its status, and warns of their trouble.
+    static let versionWithPeerStatus = 4
+
     var isListening = false
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
     /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
-    /// With version 2, a detector knows neither `runs` nor `reports`. Before version 4, it does not tell the others its status.
-    var version: Int? = 4
+    var version: Int? = versionWithPeerStatus
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
     /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
@@ -69,6 +73,7 @@ struct Registration: Codable, Hashable, Sendable {
         case isListening = "listening"
     }
 
+    func hasVersion(_ needed: Int) -> Bool { (version ?? 0) >= needed }
     func isHolding(_ scope: GroupName) -> Bool { holds.contains(.all) || holds.contains(scope) }
 }
 

@@ -50,7 +50,9 @@ struct ClusterView: Sendable {
     /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
     var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
     /// The registered detectors that are older than version 0.6.
-    var olderDetectors: [String] { detectors.compactMap { $1.value?.version ?? 0 < 3 ? $0 : nil } }
+    var olderDetectors: [String] {
+        detectors.compactMap { $1.value?.hasVersion(Registration.versionWithRuns) == true ? nil : $0 }
+    }
     func hasJob(_ node: NodeIdentity) -> Bool { records[.job(node)] != nil || runs[node] != nil }
 
     var epoch: UInt64 { definition.value?.epoch ?? 0 }

@@ -29,6 +29,21 @@ struct PingOrder: Sendable {
         var pending: PendingPing {
             PendingPing(entry.ping, ticket: ticket, sentAt: entry.waited == nil ? nil : waitedSince)
         }
+
+        /// Whether this ping has waited through a stall, and its sender has repeated it at another detector meanwhile.
+        /// - Parameters:
+        ///   - known: The job's pings in etcd.
+        ///   - checkpointAt: The time of the job's checkpoint, in Unix nanoseconds.
+        func isRepeated(in known: [OrderedPing], checkpointAt: Int64?) -> Bool {
+            guard let waitedSince, let arrival else { return false }
+            let readAt = entry.at + (entry.waited ?? 0)
+            let sentAfter = readAt - (arrival - waitedSince).nanoseconds
+            let later = known.filter { $0.at >= sentAfter }
+            if later.contains(where: { $0.waited == nil && $0.saysSame(as: entry) }) { return true }
+            // A checkpoint may have replaced the repeated ping. The job has then run several times since, so this ping is out of date.
+            guard let checkpointAt, checkpointAt > sentAfter else { return false }
+            return later.count == known.count && later.count > 1
+        }
     }
 
     private static let timeToOrder = Duration.seconds(2)
@@ -214,16 +229,7 @@ struct PingOrder: Sendable {
         let waiting = own.filter { $0.value.contains { $0.waitedSince != nil } }
         return waiting.sortedByName().compactMap { node, pings in
             let known = view.pings(of: node, after: 0)
-            let repeated = pings.filter { ping in
-                guard let since = ping.waitedSince, let arrival = ping.arrival else { return false }
-                let readAt = ping.entry.at + (ping.entry.waited ?? 0)
-                let sentAfter = readAt - (arrival - since).nanoseconds
-                let later = known.filter { $0.at >= sentAfter }
-                // A checkpoint may have replaced the keys from that time.
-                let isReplaced =
-                    later.count == known.count && later.count > 1 && view.mark(of: node)?.at ?? .min > sentAfter
-                return isReplaced || later.contains { $0.waited == nil && $0.saysSame(as: ping.entry) }
-            }
+            let repeated = pings.filter { $0.isRepeated(in: known, checkpointAt: view.mark(of: node)?.at) }
             guard !repeated.isEmpty else { return nil }
             answers += repeated.compactMap { $0.pending.answer(.accepted) }
             change(node) { $0.removeAll { ping in repeated.contains { $0.entry.id == ping.entry.id } } }

@@ -158,7 +158,7 @@ struct ClusterPart: Sendable {
         case .joined(let copy, let lease, let leaseTime, let limits):
             if let copy { receive(copy, lease: lease) }
             participation.leaseTime = leaseTime
-            member.connected = now
+            member.noteConnection(at: now)
             contact.noteJoin(limits, at: now)
         case .changes(let versions):
             let changes = member.apply(versions, at: now)
@@ -168,7 +168,7 @@ struct ClusterPart: Sendable {
                     in: version.revision, at: now)
             }
             if changes.contains(where: { $0.meaning == .alerts }) { rememberAlerts() }
-            sharing.follow(changes, for: &member, at: now, time: time)
+            request(sharing.follow(changes, for: member, at: now, time: time))
             receive(common: member.keys.events(in: versions, epoch: member.view.epoch).map(\.message))
             memory.note(revision: member.view.revision, in: member.view)
         case .renewed(let check): renewedAt = check.at
@@ -226,9 +226,8 @@ struct ClusterPart: Sendable {
         }
         if isFirst { effects.incidents.append(.incidentsOfOthers(copy.incidents, time)) }
         let state = copy.events.presentState(withAmendments: true).map(\.message)
-        for event in state { member.notices.note(common: event, at: nil) }
         let restoredUpTo = isRestored ? ClusterEvent.lastSequence(of: view.definition.revision) : 0
-        member.table.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)
+        member.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)
         if isNewEpoch { member.repeatLabels(lostIn: copy.events) }
         passChanges()
         incidents.beginTracking(member.table, into: &effects)
@@ -242,21 +241,22 @@ struct ClusterPart: Sendable {
                 passChanges()
                 effects.journal.append(.events([event]))
             } else if !event.isForOtherHistories {
-                member.notices.note(common: event, at: now)
-                member.notices.dropFailure(quotedIn: event, own: member.table)
-                member.table.receive(common: event, at: now)
+                member.receive(common: event, at: now)
             }
         }
     }
 
     private mutating func passChanges() { incidents.pass(member.table.dequeueChanges(), time: time, into: &effects) }
 
+    /// The member's earlier requests go first, because they say which nodes the detector watches.
+    private mutating func request(_ more: [ClusterLink.Request]) { effects.requests += member.dequeueRequests() + more }
+
     // MARK: Time
 
     private mutating func advance() {
         let holds = condition.heldGroups.map { $0.map(GroupName.init) ?? .all }
         member.note(isListening: condition.listening == .yes && sharing.mayVote, holds: holds, at: now)
-        member.registration.settings = condition.settings
+        member.note(settings: condition.settings)
         // Restored nodes must be heard before their deadlines, however long etcd takes to say which.
         let isLate =
             member.shards.count == 0 && now - participation.started > .seconds(1) && !member.table.ownNodes.isEmpty
@@ -268,7 +268,7 @@ struct ClusterPart: Sendable {
         member.advance(to: now)
         sender.advance(member, receivers: condition.receivers, isBehind: standing.isBehind(at: now), to: now)
         if clock.isSettled {
-            sharing.update(&member, started: clock.time(of: participation.started), at: now, time: time)
+            request(sharing.update(&member, started: clock.time(of: participation.started), at: now, time: time))
         }
     }
 
@@ -284,11 +284,11 @@ struct ClusterPart: Sendable {
             aloneSince: aloneSince, holds: member.registration.holds,
             getsPingsSince: getsPings ? standing.peerWorkedAt : nil, to: now, time: time)
         if participation.takesPart, now - member.connected >= ClusterMember.timeToShareJobs {
-            sharing.reviewJobs(of: &member, at: now, time: time)
+            request(sharing.reviewJobs(of: &member, at: now, time: time))
         }
         // Labels that only this detector has heard go to etcd first.
         if participation.takesPart, member.notices.pending.isEmpty {
-            member.requests += member.table.dequeueMissedLabels(at: now)
+            request(member.table.dequeueMissedLabels(at: now))
         }
         passChanges()
         if isAlone {

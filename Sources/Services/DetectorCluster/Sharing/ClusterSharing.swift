@@ -64,20 +64,20 @@ struct ClusterSharing: Sendable {
 
     /// Gives the detector all records and jobs if it may have missed some, and asks it for checkpoints.
     /// - Parameter started: When this run of the detector began.
-    mutating func update(_ member: inout ClusterMember, started: Timestamp, at now: Instant, time: Timestamp) {
+    mutating func update(_ member: inout ClusterMember, started: Timestamp, at now: Instant, time: Timestamp)
+        -> [ClusterLink.Request]
+    {
+        var requests: [ClusterLink.Request] = []
         let shards = member.shards.all ?? []
         if shards != watchedShards, !shards.isSubset(of: exchange(&watchedShards, with: shards)) { records.noteGap() }
         for node in pings.removeRepeated(in: member.view) where !records.needsCatchUp {
-            member.requests += history(of: node, for: member, at: time).map { [.replay($0)] } ?? []
+            if let history = history(of: node, for: member, at: time) { requests.append(.replay(history)) }
         }
-        if records.isCaughtUp { member.requests += checkpoints.requests(for: member, pings, at: now) }
-        guard records.needsCatchUp, member.isRegistered else { return }
+        if records.isCaughtUp { requests += checkpoints.requests(for: member, pings, at: now) }
+        guard records.needsCatchUp, member.isRegistered else { return requests }
 
         let view = member.view
-        let since =
-            member.registration.since
-            ?? view.detectors.values.compactMap { $0.value?.since }.reduce(started.unixNanoseconds, min)
-        member.registration.since = min(since, started.unixNanoseconds)
+        let since = member.noteCatchUp(ofRunSince: started)
         var state = records.catchUp(with: view, as: member.name, listeningSince: since)
         for node in view.jobs.union(pings.jobs).sortedByName() where member.isWatched(node) {
             let history = history(of: node, for: member, at: time)
@@ -87,18 +87,20 @@ struct ClusterSharing: Sendable {
                 checkpoints.noteChange(of: node, isGone: true, at: now)
             }
         }
-        member.requests.append(.catchUp(state))
+        return requests + [.catchUp(state)]
     }
 
     /// Asks the detector for the bad runs that no one was told of.
-    func reviewJobs(of member: inout ClusterMember, at now: Instant, time: Timestamp) {
+    func reviewJobs(of member: inout ClusterMember, at now: Instant, time: Timestamp) -> [ClusterLink.Request] {
+        var requests: [ClusterLink.Request] = []
         for node in member.table.dequeueJobsToReview(at: now) {
             if let history = history(of: node, for: member, at: time) {
-                member.requests.append(.reviewRuns(history))
+                requests.append(.reviewRuns(history))
             } else {
                 member.table.receive(review: [], of: node)
             }
         }
+        return requests
     }
 
     /// Nil if the detector does not watch the job, or nothing has happened to it.
@@ -130,7 +132,9 @@ struct ClusterSharing: Sendable {
     }
 
     /// - Precondition: The member has applied the changes.
-    mutating func follow(_ changes: [KeyChange], for member: inout ClusterMember, at now: Instant, time: Timestamp) {
+    mutating func follow(_ changes: [KeyChange], for member: ClusterMember, at now: Instant, time: Timestamp)
+        -> [ClusterLink.Request]
+    {
         var requests: [ClusterLink.Request] = []
         var adopted: [SharedChange] = []
         // A history has all of these changes, so it comes last.
@@ -172,12 +176,12 @@ struct ClusterSharing: Sendable {
             default: break
             }
         }
-        guard !records.needsCatchUp else { return }
+        guard !records.needsCatchUp else { return [] }
         if !adopted.isEmpty { requests.append(.adopt(adopted)) }
         for node in replayed.union(returned).sortedByName() {
             if let history = history(of: node, for: member, at: time) { requests.append(.replay(history)) }
         }
-        member.requests += requests
+        return requests
     }
 
     // MARK: To etcd

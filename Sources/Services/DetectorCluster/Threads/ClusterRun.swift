@@ -90,12 +90,15 @@ struct ClusterRun: ~Copyable {
         let offset = part.clock.isSettled ? part.clock.offset : nil
         link.clock.offset.withLock { $0 = offset }
         link.show(part.status, part.standing, part.fleet)
-        let endpoints = effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats, fromVersion: 3)
+        let endpoints =
+            effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats, fromVersion: Registration.versionWithRuns)
         forwarder.send(effects.forwardedPings, to: endpoints, at: MonotonicClock.now)
         link.send(effects.requests)
         deliver(effects.pingAnswers)
         for answer in effects.answers { link.deliver(answer) }
-        if effects.asksPeers { peers.questions.put(self.endpoints(.control, fromVersion: 4)) }
+        if effects.asksPeers {
+            peers.questions.put(self.endpoints(.control, fromVersion: Registration.versionWithPeerStatus))
+        }
         for input in effects.journal { link.send(input) }
         for input in effects.incidents { link.send(input) }
         for notice in effects.notices { link.publish(notice) }
@@ -116,7 +119,7 @@ struct ClusterRun: ~Copyable {
     private func endpoints(_ socket: DetectorSocket, fromVersion version: Int) -> [Endpoint] {
         let view = part.member.view
         let others = view.members.filter { name, _ in
-            name != part.member.name && view.detectors[name].map { $0.value?.version ?? 0 >= version } ?? true
+            name != part.member.name && view.detectors[name].map { $0.value?.hasVersion(version) == true } ?? true
         }
         let addresses = view.members.isEmpty ? formerAddresses : others.values.sorted()
         return addresses.compactMap { access.endpoint(socket, ofDetectorAt: $0) }
