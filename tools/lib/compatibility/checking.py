@@ -6,6 +6,7 @@ from pathlib import Path
 from . import (
     commands,
     configuration,
+    killed_starts,
     layouts,
     python_api,
     shapes,
@@ -69,10 +70,10 @@ def check_scene(build: Build, releases: list[Release], scene: Script) -> list[Fi
         if not any(finding.release == release and finding.name.startswith((f"{name}.", f"{name}[")) for release, name in gone)]
 
 
-def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding]:
+def check_fixture(build: Build, release: Release, fixture: Path, observe: Callable[..., None] = stored.observe) -> list[Finding]:
     promised: Facts = {key: value for key, value in release.promises("stored").items() if key[0] == fixture.name}
     promised = stored.without_adaptive_deadlines(promised)
-    outcome = play(build, partial(stored.observe, fixture=fixture))
+    outcome = play(build, partial(observe, fixture=fixture))
     if outcome.failure:
         return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]
     due = stored.with_labels_of_events(stored.still_due(promised, release.fixtures), release.fixtures)
@@ -92,6 +93,8 @@ def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
         yield "configuration", partial(check_configuration, build, release)
         for fixture in stored.present_in(release.fixtures):
             yield "stored", partial(check_fixture, build, release, fixture)
+            for seed in killed_starts.SEEDS if fixture.name in killed_starts.FIXTURES else ():
+                yield "killed-starts", partial(check_fixture, build, release, fixture, partial(killed_starts.observe, seed=seed))
     yield "python", partial(check_python, build.source / python_api.FOLDER, releases)
     yield "layouts", partial(check_layouts, build, releases)
     yield "commands", partial(check_commands, build, releases)

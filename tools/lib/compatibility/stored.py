@@ -83,18 +83,25 @@ def install(stage: Stage, fixture: Path) -> None:
         stage.run("restore backup --state state")
 
 
-def reopened(stage: Stage, folder: Path) -> StagedDetector:
-    """With limits that keep the files from growing too old."""
+def prepare_state(stage: Stage, folder: Path) -> str:
+    """Returns the command that opens the state, with limits that keep the files from growing too old."""
     install(stage, folder)
     if folder.name == "killed":
         # A new log then begins, as after a reboot. So the results are the same on the machine that wrote the files.
         (stage.folder / "state/complete").unlink()
     (stage.folder / "phi.yaml").write_text("retention: 100000d\n" + "limits: {history: 100000d}\n" * stage.build.since("0.2.0"))
-    return StagedDetector(stage, f"detect --config phi.yaml {LEVELS} --state state")
+    return f"detect --config phi.yaml {LEVELS} --state state"
+
+
+def reopened(stage: Stage, folder: Path) -> StagedDetector:
+    return StagedDetector(stage, prepare_state(stage, folder))
 
 
 def state(stage: Stage, folder: Path) -> dict[str, object]:
-    detector = reopened(stage, folder)
+    return find_state(reopened(stage, folder), folder)
+
+
+def find_state(detector: StagedDetector, folder: Path) -> dict[str, object]:
     events, nodes = published(folder), detector.ask("nodes")["nodes"]
     found: dict[str, object] = {"nodes": sorted(f"{node['group']}/{node['node']}" for node in nodes)}
     for node in nodes:
@@ -105,7 +112,7 @@ def state(stage: Stage, folder: Path) -> dict[str, object]:
             found[PAUSE + name] = f"{days} days: {pause['reason']}"
     for override in detector.ask("tune")["overrides"]:
         found[f"policy of {override['level']} from {override['origin']}"] = override["policy"]
-    if stage.build.since("0.2.0"):
+    if detector.stage.build.since("0.2.0"):
         past = list(history(detector))
         found["history"] = digest(old for old in events if any(contains(new, old) for new in past))
         teach(detector, 0, Node("edge/newcomer", detector))
