@@ -176,13 +176,20 @@ struct NodeTroubles: Sendable {
         if let run = verdict.run, let failed = fleet.failedRuns[slot] {
             // A detector that was restored from a backup trusts a job without knowing of its failure.
             guard failed.isEnded(by: run) else { return Self.afterNextSuccess }
-            // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
             let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
-            guard run.followsUnfinished, fleet[slot].cause == .runTimeout, !hasOwnAlert, !fleet.isWaiting(slot, at: now)
-            else { return nil }
+            guard !hasOwnAlert, !fleet.isWaiting(slot, at: now) else { return nil }
             let suspectedAt = fleet.flapping[slot]?.lastChange ?? now
-            let told = suspectedAt + settings.after + IncidentTiming.grace + IncidentTiming.changeDelay
-            return told > now ? told : nil
+            // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
+            if run.followsUnfinished, fleet[slot].cause == .runTimeout {
+                let told = suspectedAt + settings.after + IncidentTiming.grace + IncidentTiming.changeDelay
+                return told > now ? told : nil
+            }
+            // A cluster finds a missed run late if etcd was away. The suspicion lasts as long as it did, or until people are told.
+            guard fleet[slot].cause == .timeout, let onset = fleet.onsets[slot] else { return nil }
+            let length = verdict.silence - max(onset.silence, .nanoseconds(fleet[slot].timeout))
+            let after = settings.after(for: verdict.node)
+            let end = suspectedAt + min(length, after + IncidentTiming.grace)
+            return length > after && now - suspectedAt < after ? end : nil
         }
         // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
         // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.

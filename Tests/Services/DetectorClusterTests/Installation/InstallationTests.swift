@@ -252,6 +252,13 @@ import Testing
         #expect(runs[0].count == runs[1].count)
     }
 
+    /// In these histories, the job succeeds again a few seconds after the detectors have voted on its missed run.
+    @Test(arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(seed: UInt64) throws {
+        let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: false)
+        try history.run()
+        #expect(history.violations == [])
+    }
+
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in

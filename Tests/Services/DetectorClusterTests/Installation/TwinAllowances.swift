@@ -42,10 +42,13 @@ struct TwinAllowances {
         node.hasPrefix("jobs/") && episodes[start]?.fault == .cutFromAll && !tunedEpisodes.isEmpty
     }
 
+    /// Whether the node is a job whose pings the detectors cannot pass on while etcd is away.
+    func lacksPings(of node: String) -> Bool { !hasListen && node.hasPrefix("jobs/") }
+
     func delayOfPage(for node: String, inEpisode start: Int) -> Int {
         guard let episode = episodes[start] else { return 0 }
         // Detectors that cannot pass pings on find a missed run only when etcd is back.
-        let wait = !hasListen && node.hasPrefix("jobs/") ? episode.seconds : 0
+        let wait = lacksPings(of: node) ? episode.seconds : 0
         return delayOfSender(inEpisode: start) + wait + timeToBreakTie(on: node, inEpisode: start)
     }
 

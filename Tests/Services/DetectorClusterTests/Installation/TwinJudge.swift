@@ -14,6 +14,8 @@ final class TwinJudge {
         /// These have also those whose page the cluster need not repeat.
         var pagedNodes: Set<String> = []
         var briefPages: Set<String> = []
+        /// In this episode, when a pause or a goodbye first ended the alert of each node.
+        var withdrawals: [String: Int] = [:]
         /// In this episode, the alerts about detectors.
         var ownAlerts: [Incident] = []
         var lastAliveCall = 0
@@ -33,6 +35,8 @@ final class TwinJudge {
     var lostIncidents: Set<String> = []
     var story: [String] = []
     private(set) var violations: [String] = []
+    /// The nodes for which the single detector had an open alert when this episode began.
+    private var alertedAtStart: Set<String> = []
     private var start = 0
     private var second = 0
 
@@ -41,6 +45,7 @@ final class TwinJudge {
     func beginEpisode(at second: Int, _ episode: TwinAllowances.Episode) {
         start = second
         allowances.episodes[second] = episode
+        alertedAtStart = Set(single.receivers[1].alerts.values.flatMap(\.nodes))
         cluster.longestTimeWithoutAliveCall = 0
     }
 
@@ -62,11 +67,17 @@ final class TwinJudge {
             for node in incident.nodes where message.phase == .silenced && side.pages[node] == [second - 1] {
                 side.briefPages.insert(node)
             }
+            if message.phase == .silenced || incident.summary.contains("said goodbye") {
+                for node in incident.nodes { side.withdrawals[node] = side.withdrawals[node] ?? second }
+            }
             for node in incident.nodes where message.phase == .firing {
                 side.pagedNodes.insert(node)
                 guard message.step == .opened || !side.receivers[1].covers(node) else { continue }
                 // A pause may end before the cluster's sender has heard of it. Its alert has then stayed open.
                 if side === single, message.isReopened, cluster.receivers[1].covers(node) { continue }
+                // It may also be so short that only the cluster's sender has seen it.
+                let wasJustWithdrawn = side.withdrawals[node].map { second - $0 <= 2 } ?? false
+                if side === cluster, message.isReopened, wasJustWithdrawn, single.withdrawals[node] == nil { continue }
                 side.pages[node, default: []].append(second)
             }
         }
@@ -140,15 +151,22 @@ final class TwinJudge {
         let wanted = exchange(&single.pages, with: [:])
         let brief = exchange(&single.briefPages, with: [])
         let paged = exchange(&single.pagedNodes, with: [])
+        let withdrawals = exchange(&single.withdrawals, with: [:])
+        cluster.withdrawals = [:]
         let found = exchange(&cluster.pages, with: [:])
         for (node, times) in wanted {
             guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
             let latest = due + allowances.delayOfPage(for: node, inEpisode: start)
+            // A missed run that is found only when etcd is back alerts no one if the job is paused or gone by then.
+            if allowances.lacksPings(of: node), (due...latest).contains(withdrawals[node] ?? -1) { continue }
             expect(found[node]?.first ?? .max <= latest, true, "\(node) is paged in time")
         }
         for (node, times) in found {
             let count = wanted[node]?.count ?? (paged.contains(node) ? 1 : 0)
-            expect(count > 0 || allowances.mayBlame(node, inEpisode: start), true, "only the cluster pages for \(node)")
+            // Only one detector gets the ping that ends an alert, so the others may send that alert again.
+            let mayReopen = alertedAtStart.contains(node) && allowances.lacksPings(of: node)
+            let isDue = count > 0 || mayReopen || allowances.mayBlame(node, inEpisode: start)
+            expect(isDue, true, "only the cluster pages for \(node)")
             // A new sender may repeat the last message. Without etcd, each detector writes to a chat.
             expect(
                 times.count <= (episode.fault == .etcdAway ? 3 * count : count) + 1, true,

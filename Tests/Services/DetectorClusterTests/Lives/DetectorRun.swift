@@ -146,7 +146,10 @@ final class DetectorRun {
             if change.to == .forgotten { published[node] = nil }
         case (.notice(let notice), let node?) where notice.code == Notice.Code.restarted.rawValue:
             let incarnation = UInt32(notice.numbers["new_incarnation"] ?? 0)
-            for level in 0..<2 { published[node]?[level]?.incarnation = incarnation }
+            for level in 0..<2 {
+                published[node]?[level]?.incarnation = incarnation
+                published[node]?[level]?.labels = notice.labels
+            }
         case (.notice(let notice), _) where notice.kind == .hold:
             if notice.code == HoldChange.Phase.begins.rawValue {
                 holds.insert(notice.group)
