@@ -32,12 +32,14 @@ private final class StoredHistory {
     private var random: SplitMix64
     private var generator = StepGenerator()
     private let folder: Folder
-    /// Nil without the right to mount one. The disk is then never full.
-    private let disk = SmallDisk.mayMount ? SmallDisk(mebibytes: 16) : nil
+    /// Nil without the right to mount one. The disk is then never full. A backup needs 32 MiB of free space.
+    private let disk = SmallDisk.mayMount ? SmallDisk(mebibytes: 48) : nil
+    private var isDiskFull = false
     private let state: String
     private let world: StoredWorld
     private var judge: StoredWorld
-    private let start: Timestamp
+    /// From when on the past must stay as it is. A person has been told if some of the history before that is lost.
+    private var start: Timestamp
     private var steps: [WorldStep] = []
     private var story: [String]
     /// How many of the steps the backup has seen.
@@ -92,9 +94,7 @@ private final class StoredHistory {
             if let answer { answers.append(answer) }
             // The store's own thread does this once a second.
             if Bool.random(using: &random) { try? store?.checkpoint() }
-            if backedUp == nil, let store, store.loss == nil, Int.random(in: 0..<4, using: &random) == 0 {
-                try? backUp()
-            }
+            if backedUp == nil, !isDiskFull, Int.random(in: 0..<4, using: &random) == 0 { try backUp() }
         }
         return answers
     }
@@ -122,6 +122,7 @@ private final class StoredHistory {
             try damagePage()
             // A backup either is refused, or can be restored.
             let isRefused = (try? backUp()) == nil
+            #expect(isRefused == (store?.loss != nil), context)
             if !isRefused {
                 #expect(throws: Never.self, context) {
                     try Backup.restore(backupFile, into: folder.path + "/trial", at: 1)
@@ -189,11 +190,13 @@ private final class StoredHistory {
     private func fillDisk(beforeStart: Bool) async throws {
         guard let disk else { return }
         if beforeStart { try world.restart { disk.fill() } } else { disk.fill() }
+        isDiskFull = true
         for case .object(let answer) in try await takeSteps(1...4) where beforeStart {
             #expect(answer["persisted"] == .bool(false), context)
         }
         try await compare()
         disk.makeRoom()
+        isDiskFull = false
         // An operator may also restart the detector at once.
         if Bool.random(using: &random) { world.service.retryStore() } else { try world.restart() }
         try storePages()
@@ -232,6 +235,7 @@ private final class StoredHistory {
             #expect(shown.verdicts == expected.verdicts && shown.labels == expected.labels, context)
             if !names("pauses") { #expect(shown.pauses == expected.pauses, context) }
         }
+        if names("history") { start = world.time }
         isOver = names("policies", "nodes", "learned about web", "learned about jobs", "pauses")
         try FileManager.default.removeItem(atPath: state + "/lost")
         try world.stage.run(for: .milliseconds(1100))
