@@ -176,17 +176,19 @@ struct NodeTroubles: Sendable {
         if let run = verdict.run, let failed = fleet.failedRuns[slot] {
             // A detector that was restored from a backup trusts a job without knowing of its failure.
             guard failed.isEnded(by: run) else { return Self.afterNextSuccess }
-            let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
-            guard !hasOwnAlert, !fleet.isWaiting(slot, at: now) else { return nil }
             let suspectedAt = fleet.flapping[slot]?.lastChange ?? now
             // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
             if run.followsUnfinished, fleet[slot].cause == .runTimeout {
+                let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
+                guard !hasOwnAlert, !fleet.isWaiting(slot, at: now) else { return nil }
                 let told = suspectedAt + settings.after + IncidentTiming.grace + IncidentTiming.changeDelay
                 return told > now ? told : nil
             }
             // A cluster finds a missed run late if etcd was away. The suspicion lasts as long as it did, or until people are told.
-            guard fleet[slot].cause == .timeout, let onset = fleet.onsets[slot] else { return nil }
-            let length = verdict.silence - max(onset.silence, .nanoseconds(fleet[slot].timeout))
+            guard fleet[slot].cause == .timeout, !outages.contains(slot),
+                let silenceAtSuspicion = fleet.onsets[slot]?.reportedSilence
+            else { return nil }
+            let length = verdict.silence - silenceAtSuspicion
             let after = settings.after(for: verdict.node)
             let end = suspectedAt + min(length, after + IncidentTiming.grace)
             return length > after && now - suspectedAt < after ? end : nil

@@ -12,6 +12,8 @@ struct TwinAllowances {
     struct Episode {
         let fault: TwinFault
         let victim: String
+        /// The second in which the fault begins.
+        let begin: Int
         let seconds: Int
 
         func affects(_ detector: String) -> Bool { detector == victim || fault == .etcdAway }

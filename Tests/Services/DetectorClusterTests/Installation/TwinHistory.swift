@@ -116,7 +116,9 @@ final class TwinHistory {
         startOfEpisode = second
         let begin = draw(0..<35)
         let end = begin + draw(1..<fault.maxSeconds)
-        judge.beginEpisode(at: second, TwinAllowances.Episode(fault: fault, victim: "d\(victim)", seconds: end - begin))
+        judge.beginEpisode(
+            at: second,
+            TwinAllowances.Episode(fault: fault, victim: "d\(victim)", begin: second + begin, seconds: end - begin))
         let clockError = Duration.seconds(draw([-7200, -300, 20, 300, 7200]))
         var folder = fault == .restored && !backups.isEmpty ? backups[victim] : WholeDetector.Folder()
         backups = members.compactMap { $0?.backup }

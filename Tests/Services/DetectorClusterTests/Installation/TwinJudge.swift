@@ -16,6 +16,8 @@ final class TwinJudge {
         var briefPages: Set<String> = []
         /// In this episode, when a pause or a goodbye first ended the alert of each node.
         var withdrawals: [String: Int] = [:]
+        /// The nodes whose alert has ended in this episode.
+        var resolvedNodes: Set<String> = []
         /// In this episode, the alerts about detectors.
         var ownAlerts: [Incident] = []
         var lastAliveCall = 0
@@ -35,8 +37,6 @@ final class TwinJudge {
     var lostIncidents: Set<String> = []
     var story: [String] = []
     private(set) var violations: [String] = []
-    /// The nodes for which the single detector had an open alert when this episode began.
-    private var alertedAtStart: Set<String> = []
     private var start = 0
     private var second = 0
 
@@ -45,7 +45,6 @@ final class TwinJudge {
     func beginEpisode(at second: Int, _ episode: TwinAllowances.Episode) {
         start = second
         allowances.episodes[second] = episode
-        alertedAtStart = Set(single.receivers[1].alerts.values.flatMap(\.nodes))
         cluster.longestTimeWithoutAliveCall = 0
     }
 
@@ -67,6 +66,7 @@ final class TwinJudge {
             for node in incident.nodes where message.phase == .silenced && side.pages[node] == [second - 1] {
                 side.briefPages.insert(node)
             }
+            if message.phase == .ended { side.resolvedNodes.formUnion(incident.nodes) }
             if message.phase == .silenced || incident.summary.contains("said goodbye") {
                 for node in incident.nodes { side.withdrawals[node] = side.withdrawals[node] ?? second }
             }
@@ -152,19 +152,21 @@ final class TwinJudge {
         let brief = exchange(&single.briefPages, with: [])
         let paged = exchange(&single.pagedNodes, with: [])
         let withdrawals = exchange(&single.withdrawals, with: [:])
+        let resolved = exchange(&single.resolvedNodes, with: [])
         cluster.withdrawals = [:]
         let found = exchange(&cluster.pages, with: [:])
         for (node, times) in wanted {
             guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
             let latest = due + allowances.delayOfPage(for: node, inEpisode: start)
             // A missed run that is found only when etcd is back alerts no one if the job is paused or gone by then.
-            if allowances.lacksPings(of: node), (due...latest).contains(withdrawals[node] ?? -1) { continue }
+            let isFoundLate = allowances.lacksPings(of: node) && due >= episode.begin
+            if isFoundLate, (due...latest).contains(withdrawals[node] ?? -1) { continue }
             expect(found[node]?.first ?? .max <= latest, true, "\(node) is paged in time")
         }
         for (node, times) in found {
             let count = wanted[node]?.count ?? (paged.contains(node) ? 1 : 0)
             // Only one detector gets the ping that ends an alert, so the others may send that alert again.
-            let mayReopen = alertedAtStart.contains(node) && allowances.lacksPings(of: node)
+            let mayReopen = resolved.contains(node) && allowances.lacksPings(of: node)
             let isDue = count > 0 || mayReopen || allowances.mayBlame(node, inEpisode: start)
             expect(isDue, true, "only the cluster pages for \(node)")
             // A new sender may repeat the last message. Without etcd, each detector writes to a chat.

@@ -16,6 +16,7 @@ import Testing
     }
 
     @Test(Soak.store.trait) func `does so in many histories`() async throws {
+        try #require(SmallDisk.mayMount || !Soak.isFull, "the full form fills a disk of its own, which needs root")
         let seed = try Soak.store.seed(short: 100)
         for number in 0..<UInt64(Soak.isFull ? 1000 : 20) {
             // Each failure is recorded with its seed.
@@ -108,8 +109,11 @@ private final class StoredHistory {
         case .kill: try kill()
         case .powerFailure: try kill { try self.changeBoot() }
         case .restore:
-            guard let backedUp else { return true }
-            try await restore(steps: backedUp)
+            if backedUp == nil {
+                try backUp()
+                try await takeSteps(1...3)
+            }
+            try await restore(steps: #require(backedUp))
             return false
         case .fullDisk, .startOnFullDisk: try await fillDisk(beforeStart: fault == .startOnFullDisk)
         case .damageWhileStopped:
@@ -231,7 +235,7 @@ private final class StoredHistory {
         let shown = try world.view()
         let expected = try judge.view()
         if !names("policies") { #expect(shown.tunings == expected.tunings, context) }
-        if !names("nodes", "learned") {
+        if !names("all nodes", "first watched", "learned") {
             #expect(shown.verdicts == expected.verdicts && shown.labels == expected.labels, context)
             if !names("pauses") { #expect(shown.pauses == expected.pauses, context) }
         }
