@@ -191,7 +191,8 @@ struct NodeTroubles: Sendable {
             let length = verdict.silence - silenceAtSuspicion
             let after = settings.after(for: verdict.node)
             let end = suspectedAt + min(length, after + IncidentTiming.grace)
-            return length > after && now - suspectedAt < after ? end : nil
+            let wasFoundLate = length - (now - suspectedAt) > .seconds(1)
+            return wasFoundLate && length > after && end > now ? end : nil
         }
         // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
         // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
