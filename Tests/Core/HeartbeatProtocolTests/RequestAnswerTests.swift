@@ -237,12 +237,11 @@ import Testing
         #expect(warning([usual]) == nil && warning([usual, capped]) == nil && warning([usual, ordered]) == nil)
         #expect(warning([usual, longest])?.contains("up to 101 intervals") == true)
         #expect(warning([capped, capped])?.contains("the longest timeout that the policy allows") == true)
-        // The outlook already says when a timeout will leave its maximum.
         let settling = TuneAnswer(
             level: "evict", effectivePolicy: .init(policy: .phi(8), origin: Origin(.tune)),
             timeouts: summary(of: [capped]),
             afterDay: summary(of: [usual]).range)
-        #expect(settling.warning == nil)
+        #expect(settling.warning?.hasSuffix("until Phi has learned more") == true)
         #expect(warning([ordered])?.contains("the level before it") == true)
         #expect(warning([longest, capped], source: .standard) == nil)
         #expect(warning([NodeTimeout(timeout: .seconds(3), interval: .milliseconds(20))]) == nil)

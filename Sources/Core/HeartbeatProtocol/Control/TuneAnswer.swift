@@ -90,9 +90,8 @@ package struct TimeoutSummary: Sendable {
         }
         let staysAtMaximum = afterDay?.atMaximum == afterDay?.nodes
         if settled.all > 0, settled.atMaximum == settled.all {
-            if staysAtMaximum {
-                warnings.append("each node has the longest timeout that the policy allows, so no timeout adapts")
-            }
+            let consequence = staysAtMaximum ? "so no timeout adapts" : "but only until Phi has learned more"
+            warnings.append("each node has the longest timeout that the policy allows, \(consequence)")
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
                 "the level before it has the same timeout for all nodes, and this level may not suspect a node earlier")
