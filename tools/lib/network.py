@@ -91,6 +91,12 @@ class Network:
         self._change_rules(*(f"add rule ip faults cuts ip saddr {source[0]} tcp sport {source[1]} ip daddr {target[0]} tcp dport {target[1]} drop"
                              for source, target in ends))
 
+    def strand_data(self, sender: Host, receiver: Host) -> None:
+        """Drops the data that the sender writes to its present connection with the receiver, and waits until it has written some."""
+        port = next(far.split(":")[1] for _, far in receiver.connections() if far.startswith(f"{sender.address}:"))
+        self._change_rules(f"add rule ip faults cuts ip saddr {sender.address} tcp sport {port} ip daddr {receiver.address} tcp flags psh drop")
+        until("data that TCP repeats", lambda: "timer:(on" in sender.call("ss", "--tcp", "--numeric", "--options", "dst", receiver.address))
+
     def heal(self) -> None:
         self._change_rules("flush chain ip faults cuts")
 

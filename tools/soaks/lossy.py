@@ -130,7 +130,7 @@ def tcp_options(program: Program, port: int) -> list[dict[str, int | None]]:
 
 
 def options(run: Run) -> None:
-    """each connection has the options that the manual lists for its kind"""
+    """each connection has the options of its kind"""
     programs = EveryKind(run)
     for name, sender in programs.senders.items():
         port = 7713 if name == "gossip" else 7710
@@ -164,6 +164,8 @@ def paths(run: Run) -> None:
         run.output("tune", f"suspect=timeout={'1m' if run.short else '3.2s'}", *observer.operator_options)
     for watcher in programs.watchers.values():
         watcher.line('"kind":"tune"')
+    # The kernel sends no keepalive probes while data is under way, such as the detector's answer to a node's ping.
+    network.strand_data(network.hosts[0], programs.hosts["binds"])
     for host in programs.hosts.values():
         network.forget(host)
     began = time.time()

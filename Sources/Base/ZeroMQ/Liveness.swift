@@ -1,6 +1,6 @@
 /// How one kind of socket notices a peer that has vanished without closing its connection, and how soon it tries again.
 ///
-/// Sockets that cross a network take their options from one of the values here. `docs/reference/protocol.md` lists the values.
+/// Sockets that cross a network take their options from one of the values here. `docs/reference/protocol.md` lists those of a node.
 /// The Python package has a copy of the numbers in `_liveness.py`, and a test compares the two.
 package struct Liveness: Sendable {
     /// TCP's keepalive. The kernel sends these probes only while no data is under way. Times are seconds.
@@ -27,10 +27,11 @@ package struct Liveness: Sendable {
         unacknowledged: 10_000, ping: Socket.pingInterval, maxReconnectPause: Socket.maxReconnectInterval)
     /// A detector, a relay, or a gossip agent to which senders connect. It is the sender that replaces a dead connection.
     package static let heartbeatListener = Liveness(probes: .leisurely)
-    /// A detector that connects to nodes. It sends nothing, and a node may be too old to answer a ping, so only the kernel can find
-    /// out that the node's end is gone.
+    /// A detector that connects to nodes. A node may be too old to answer a ping, so only the kernel can find out that the node's
+    /// end is gone. The detector sends little, but its answer to the node's own ping may be under way, and stop the probes.
     package static let heartbeatFetcher = Liveness(
-        probes: Probes(idle: 2, interval: 1, count: 8), maxReconnectPause: Socket.maxReconnectInterval)
+        unacknowledged: 10_000, probes: Probes(idle: 2, interval: 1, count: 8),
+        maxReconnectPause: Socket.maxReconnectInterval)
     package static let gossipSender = Liveness(unacknowledged: 10_000, maxReconnectPause: 2000)
     /// The event socket and the control socket of a detector. A subscriber that is only stopped must keep its connection.
     package static let server = Liveness(probes: .leisurely)
