@@ -261,7 +261,7 @@ package struct IncidentTracker: Sendable {
         var decided: Set<NodeIdentity> = []
         for verdict in snapshot.verdicts(snapshot.firstLevel) {
             let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
-            guard staysDown || verdict.isJob && verdict.verdict != .new else { continue }
+            guard staysDown || verdict.countsAtFirstLevel && verdict.verdict != .new else { continue }
             decided.insert(verdict.node)
             troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
         }
@@ -287,7 +287,7 @@ package struct IncidentTracker: Sendable {
                 let verdict = NodeVerdict(transition)
             else { return }
             let followsFirstLevel =
-                level != firstLevel && (verdict.isJob || troubles[verdict.node]?.followsFirstLevel == true)
+                level != firstLevel && (verdict.countsAtFirstLevel || troubles[verdict.node]?.followsFirstLevel == true)
             guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)

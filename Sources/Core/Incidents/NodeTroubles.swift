@@ -10,8 +10,6 @@ struct NodeTroubles: Sendable {
 
     /// Beyond so many dropped nodes, the one that was dropped first is forgotten.
     static let maxDropped = 10_000
-    /// No time ends the trouble of a job.
-    private static let afterNextSuccess = Instant(nanoseconds: .max)
 
     var fleet: Fleet
     var outages: Outages
@@ -106,7 +104,7 @@ struct NodeTroubles: Sendable {
         }
     }
 
-    /// Goes through a suspicion that is over. It lasts as long as it did, or until people are told of it.
+    /// Goes through a suspicion that is over.
     mutating func set(past suspicion: NodeVerdict, endedBy trust: NodeVerdict, followsFirstLevel: Bool, at now: Instant)
     {
         let node = suspicion.node
@@ -114,7 +112,7 @@ struct NodeTroubles: Sendable {
         set(suspicion, followsFirstLevel: followsFirstLevel, at: now)
         let length = Duration.nanoseconds(
             trust.since.unixNanoseconds.subtractingSaturated(suspicion.since.unixNanoseconds))
-        let end = now + min(length, settings.after(for: node) + IncidentTiming.grace)
+        let end = now + timeToKeep(pastSuspicionOf: node, lasting: length)
         let endOfHang = timeToCount(trust, at: now).flatMap { $0 == Self.afterNextSuccess ? nil : $0 }
         deferredTrust[node] = trust
         trustTimers[node] = max(end, endOfHang ?? end)
@@ -174,25 +172,7 @@ struct NodeTroubles: Sendable {
         guard verdict.isTrust, !verdict.isRetraction, let slot = fleet.slots[verdict.node], fleet[slot].isSuspected
         else { return nil }
         if let run = verdict.run, let failed = fleet.failedRuns[slot] {
-            // A detector that was restored from a backup trusts a job without knowing of its failure.
-            guard failed.isEnded(by: run) else { return Self.afterNextSuccess }
-            let suspectedAt = fleet.flapping[slot]?.lastChange ?? now
-            // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
-            if run.followsUnfinished, fleet[slot].cause == .runTimeout {
-                let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
-                guard !hasOwnAlert, !fleet.isWaiting(slot, at: now) else { return nil }
-                let told = suspectedAt + settings.after + IncidentTiming.grace + IncidentTiming.changeDelay
-                return told > now ? told : nil
-            }
-            // A cluster finds a missed run late if etcd was away. The suspicion lasts as long as it did, or until people are told.
-            guard fleet[slot].cause == .timeout, !outages.contains(slot),
-                let silenceAtSuspicion = fleet.onsets[slot]?.reportedSilence
-            else { return nil }
-            let length = verdict.silence - silenceAtSuspicion
-            let after = settings.after(for: verdict.node)
-            let end = suspectedAt + min(length, after + IncidentTiming.grace)
-            let wasFoundLate = length - (now - suspectedAt) > .seconds(1)
-            return wasFoundLate && length > after && end > now ? end : nil
+            return endOfTrouble(ofJob: slot, after: failed, trust: verdict, run: run, at: now)
         }
         // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
         // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
@@ -203,7 +183,7 @@ struct NodeTroubles: Sendable {
     private mutating func applyDeferredTrust(in node: NodeIdentity, at now: Instant) {
         guard var trust = deferredTrust[node] else { return }
         trust.cause = nil
-        apply(trust, followsFirstLevel: false, endReason: trust.isJob ? .recovered : .reconfigured, at: now)
+        apply(trust, followsFirstLevel: false, endReason: trust.deferredEndReason, at: now)
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {
@@ -371,7 +351,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         let isPaused = pauses[identity] != nil
         if fleet[slot].isPaused != isPaused {
-            if fleet[slot].isJob { fleet.resumptions[slot] = now }
+            fleet.noteChangeOfPause(of: slot, at: now)
             fleet.change(slot, at: now) { node in
                 node.isPaused = isPaused
                 node.isBackInPause = false

@@ -63,7 +63,7 @@ struct Replacements: Sendable {
     /// Call it after the node has got the verdict.
     mutating func note(_ verdict: NodeVerdict, on slot: Slot, before: Fleet.Node, in fleet: Fleet) {
         let node = fleet[slot]
-        guard !node.isJob else { return }
+        guard node.canReplaceOrBeReplaced else { return }
         if node.isHeard, before.verdict == .new, verdict.isFirstTrust {
             changes.append((node.appeared, node.identity.group, .arrival(Entry(slot: slot, time: node.appeared))))
         } else if node.isSuspected, !before.isSuspected {

@@ -39,7 +39,7 @@ import Testing
             effectivePolicy: .init(policy: .phi(8)), from: .new, to: .learning, at: Instant(nanoseconds: 0),
             evidence: Evidence(
                 phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0))
-        transition.isJob = true
+        transition.run = RunFacts(Job(at: 0), isSuspected: false, successesNeeded: 1, at: 0)
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
         change.failure = "status 503"

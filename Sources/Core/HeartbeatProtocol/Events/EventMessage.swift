@@ -278,7 +278,7 @@ extension TransitionMessage {
         node = transition.node.name
         incarnation = transition.incarnation
         life = transition.life
-        reports.isJob = transition.isJob ? true : nil
+        reports.isJob = transition.run == nil ? nil : true
         reports.run = transition.run.map(Run.init)
         self.level = level
         from = transition.from

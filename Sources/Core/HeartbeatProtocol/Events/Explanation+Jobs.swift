@@ -8,7 +8,7 @@ extension Explanation {
     /// Nil where the sentence for any node fits, such as after a goodbye, or if a policy decides.
     static func ofJob(_ transition: Transition) -> String? {
         let evidence = transition.evidence
-        guard transition.isJob else { return nil }
+        guard transition.run != nil else { return nil }
         switch (transition.to, evidence.cause) {
         case (.learning, nil), (.trusted, nil): return arrival(transition)
         case (_, .reconfigured): return "Under its new settings, the job is not late yet."

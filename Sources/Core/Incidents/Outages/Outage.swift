@@ -52,25 +52,15 @@ struct Outage: Sendable {
     /// Whether it is too old to explain the failure of a node.
     func isOutlived(by slot: Fleet.Slot, in fleet: Fleet) -> Bool {
         if isPartial, losses[.recovered] ?? 0 > members.count { return true }
-        if isPartial, members.allSatisfy({ fleet[$0].isJob && fleet[$0].cause != fleet[slot].cause }) { return true }
+        if isPartial, hasOnlyJobs(thatFailedUnlike: slot, in: fleet) { return true }
         if isFirstRunWithSameError(slot, in: fleet) { return false }
         if fleet.hasOutlived(slot, onset) { return true }
-        // A dead machine explains a run that is missed much later. The failures of other jobs do not.
-        let isLate = fleet.lastFailure(of: slot).earlier(by: IncidentTiming.spreading) > onset
-        if isLate, members.allSatisfy({ fleet[$0].isJob }) { return true }
+        if hasOnlyJobs(thatFailedLongBefore: slot, in: fleet) { return true }
         // To be in a domain with most of the fleet says little about a node. So such an outage grows only while failures keep coming.
         guard let id = domain(in: fleet), 2 * fleet.domains[id].watched > fleet.domains[Domains.fleet].watched else {
             return false
         }
         return fleet.onsets[slot]?.wasHeard(IncidentTiming.lull, after: max(onset, lastFailure)) ?? false
-    }
-
-    /// A job notices a cause only when it runs.
-    private func isFirstRunWithSameError(_ slot: Fleet.Slot, in fleet: Fleet) -> Bool {
-        guard let run = fleet.failedRuns[slot], run.lastSuccess ?? .distantPast < onset,
-            run.time.earlier(by: IncidentTiming.nextRun) <= onset
-        else { return false }
-        return members.contains { fleet.failedRuns[$0]?.reason == run.reason }
     }
 
     /// The node that it is about, if that is a member.

@@ -86,7 +86,7 @@ struct OutageTable: Sendable {
         outage.losses[reason, default: 0] += 1
         if reason != .merged { outage.lastProgress = now }
         if reason == .recovered { outage.lastReturn = max(outage.lastReturn ?? heardAt ?? now, heardAt ?? now) }
-        if reason == .recovered, !fleet[slot].isJob { outage.hasRecoveredServer = true }
+        if reason == .recovered { outage.noteRecovery(of: fleet[slot]) }
         if cause == .node(fleet[slot].identity) {
             outage.endOfNode = reason
             if reason != .merged { outage.hasLostCause = true }

@@ -61,17 +61,14 @@ struct Outages: Sendable {
     mutating func suspect(
         _ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, in fleet: inout Fleet, at now: Instant
     ) {
-        let cause = verdict.cause.flatMap(Evidence.Cause.init)
-        let isSilence =
-            verdict.isJob ? cause == .timeout && verdict.timeout <= IncidentTiming.nextRun : cause != .failureReported
-        let wait = max(settings.after(for: verdict.node), Self.timeForNextRun(of: slot, verdict, in: fleet, at: now))
+        let wait = max(settings.after(for: verdict.node), fleet.timeForNextRun(of: slot, verdict, at: now))
         let due = now + max(wait, minDelay)
         if wait > settings.after {
             fleet.waits[slot] = now + wait
             newWaits.append(slot)
         }
         recent[slot] = Recent(
-            suspectedAt: now, expectedAt: isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
+            suspectedAt: now, expectedAt: verdict.isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
             together: Self.timeTogether(after: verdict.silence))
         dueTimers[slot] = due
     }
@@ -93,18 +90,6 @@ struct Outages: Sendable {
                 together: Self.timeTogether(after: onset.silence))
         }
         return true
-    }
-
-    /// A frequent job that has failed only during a pause gets its next run first.
-    private static func timeForNextRun(of slot: Slot, _ verdict: NodeVerdict, in fleet: Fleet, at now: Instant)
-        -> Duration
-    {
-        guard let resumed = fleet.resumptions[slot], fleet[slot].isPaused || now - resumed < IncidentTiming.grace,
-            let failed = verdict.run?.failed, failed < verdict.since.earlier(by: .milliseconds(250)),
-            let next = verdict.run?.nextDeadline
-        else { return .zero }
-        let time = Duration.nanoseconds(next.unixNanoseconds.subtractingSaturated(verdict.since.unixNanoseconds))
-        return time <= IncidentTiming.runAfterPause ? time : .zero
     }
 
     /// Lets a node join an open outage that explains it, without waiting. A node that flaps might never be down for long enough.
@@ -345,13 +330,8 @@ struct Outages: Sendable {
 
     /// How long a node may stay silent after the repair of its cause.
     private func timeToReturn(of slot: Slot, in fleet: Fleet) -> Duration {
-        let timeout = Duration.nanoseconds(fleet[slot].timeout)
-        let wait = max(settings.after, IncidentTiming.grace)
-        guard fleet[slot].isJob, let cause = table.causes[slot], table.outages[cause]?.hasRecoveredServer == true else {
-            return timeout + wait
-        }
-        // A job must not keep the alert of repaired machines open, unless it has only missed a run, and the next one is near.
-        return fleet[slot].cause == .timeout && timeout <= IncidentTiming.nextRun ? timeout + wait : wait
+        let isAwaited = table.causes[slot].flatMap { table.outages[$0]?.awaitsReturn(of: fleet[slot]) } ?? true
+        return max(settings.after, IncidentTiming.grace) + .nanoseconds(isAwaited ? fleet[slot].timeout : 0)
     }
 
     private mutating func scheduleRelease(of cause: Cause, in fleet: Fleet, at now: Instant) {

@@ -29,7 +29,7 @@ struct Wave {
     func matches(among nodes: [Fleet.Slot], mostlyDown: [Match], in fleet: Fleet) -> [Match] {
         let explained = Set(mostlyDown.lazy.flatMap(\.nodes))
         let singles = nodes.filter { !explained.contains($0) && includes(fleet.lastFailure(of: $0)) }
-        let new = mostlyDown.map(\.nodes) + Self.withoutLoneJobs(singles, in: fleet).map { [$0] }
+        let new = mostlyDown.map(\.nodes) + fleet.withoutLoneJobs(singles).map { [$0] }
         let open = outages.map { outage in outage.nodes.filter { fleet[$0].domains.contains(outage.domain) } }
         let failures = (new + open).filter { $0.contains { includes(fleet.lastFailure(of: $0)) } }
         guard failures.count > 1 else { return [] }
@@ -49,12 +49,6 @@ struct Wave {
             found.append(Match(domain: candidate.id, nodes: members, isConclusive: true, mayWait: mayWait))
         }
         return found
-    }
-
-    /// The jobs of a group are different programs. One that hangs has nothing in common with one that reports an error.
-    private static func withoutLoneJobs(_ nodes: [Fleet.Slot], in fleet: Fleet) -> [Fleet.Slot] {
-        let alike = Dictionary(grouping: nodes.filter { fleet[$0].isJob }) { fleet[$0].cause }
-        return nodes.filter { !fleet[$0].isJob || alike[fleet[$0].cause]?.count ?? 0 >= DomainSearch.minNodes }
     }
 
     /// The least likely coincidence comes first. Of the others, the domain with the most failures does.

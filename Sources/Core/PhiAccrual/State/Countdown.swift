@@ -61,7 +61,7 @@ extension Inspector {
             node.isPaused && (nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
         countdown.disprovedHold = nodes.coldStates[slot].disprovedHold?.shifted(
             by: Int64(0).subtractingSaturated(now.nanoseconds))
-        if node.isJob { countdown.wallTime = nodes.wallTime(of: now) }
+        countdown.wallTime = nodes.wallTimeOfJob(slot, at: now)
         return countdown
     }
 }

@@ -31,7 +31,7 @@ extension Inspector {
     private func outline(ofSlot slot: Int, at now: Instant) -> NodeOutline {
         let node = nodes[slot]
         let lastLevel = nodes.levelCount - 1
-        let interval = node.isJob ? .zero : nodes.interval(slot)
+        let interval = nodes.heartbeatInterval(slot)
         // The deadline of a job is a time of day, which is among its facts.
         let isAwaited =
             !nodes.followsJob(slot) && (!node.state.isWatched || isOverdue(slot, interval: interval, at: now))
@@ -60,7 +60,8 @@ extension Inspector {
         hasher.combine(nodes.coldStates[slot].life)
         hasher.combine(nodes.coldStates[slot].disprovedHold)
         hasher.combine(isAwaited ? node.lastArrival : nil)
-        if node.isJob { hasher.combine(nodes.coldStates[slot].job) } else { hasher.combine(node.announcedInterval) }
+        hasher.combine(nodes.job(slot))
+        hasher.combine(node.announcedInterval)
         if node.isPaused {
             hasher.combine(nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
         }

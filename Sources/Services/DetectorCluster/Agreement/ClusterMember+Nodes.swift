@@ -123,9 +123,7 @@ extension ClusterMember {
         let hasNews = local.newsAt.map { $0 > joined } ?? false
         var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.timeout ?? 0)
         // A job is up to date as soon as the other detectors have shared the pings that they got while etcd was away.
-        if view.hasJob(node), local.transitions[0]?.isJob == true {
-            upToDate = connected + Self.timeToShareJobs
-        }
+        if isSharedJob(node) { upToDate = connected + Self.timeToShareJobs }
         guard let record = stored.value else {
             let isEarly = opinion.isHeard && opinion[0].verdict == .suspected && isBefore(upToDate, for: node, at: now)
             return isEarly ? nil : opinion
@@ -306,7 +304,7 @@ extension ClusterMember {
                 // The detector that received the goodbye may have lost its vote. The goodbye of a job reaches all detectors.
                 before != .left || motion.verdict != .suspected || record.life != ballot.record?.life
                     || motion.votes.agreeing.contains(where: \.outweighsGoodbye)
-                    || view.hasJob(node) && local?.transitions[0]?.isJob == true,
+                    || isSharedJob(node),
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }

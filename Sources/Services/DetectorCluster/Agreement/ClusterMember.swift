@@ -100,8 +100,7 @@ struct ClusterMember: Sendable {
             var local = table[own: node] ?? LocalNode(levels: levels.count)
             local.apply(transition, level: level, packer: &packer, at: now)
             table[own: node] = local
-            // It may know a job only through etcd.
-            if [.learning, .trusted].contains(transition.to), !transition.isJob { hearing.noteHeartbeat() }
+            if transition.showsHeartbeat { hearing.noteHeartbeat() }
         case .notice(let notice):
             if case .paused = notice.meaning, let now { pauses.insert(node, at: now) }
             guard case .restarted = notice.meaning else { return }
@@ -135,8 +134,7 @@ struct ClusterMember: Sendable {
         guard let (since, revision) = table[own: node]?.awaited, arrival > since else { return }
         table[own: node]?.heardAtRevision = revision
         table[own: node]?.awaited = nil
-        // This detector has never suspected the job. So its vote cites an old run, which would end no alert.
-        if table[own: node]?.transitions[0]?.isJob == true { notices.append(NodeNotice(.runSucceeded, node)) }
+        if let success = noticeOfAwaitedRun(of: node) { notices.append(success) }
         examineSoon(node)
     }
 

@@ -200,8 +200,7 @@ struct FleetTable: Sendable {
             untold.note(own: change, of: subject.node, shown: self[subject].shown.verdict, at: now)
         }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
-        // The next run may follow within a second.
-        if change.isJob, isAlone { consider(subject, at: now) }
+        if isAlone, own(subject)?.isUrgent == true { consider(subject, at: now) }
         let level = self[subject]
         let isUnknown =
             knowsState && hasClusterTime && level.common.verdict == .new
@@ -263,8 +262,7 @@ struct FleetTable: Sendable {
         guard let since = candidates.removeValue(forKey: subject), let own = own(subject),
             isAlone || overruled.contains(subject)
         else { return }
-        let lacksPing = own.isJob && own.to == .suspected && own.cause != Evidence.Cause.failureReported.rawValue
-        if lacksPing, !isolation.hasGotAllPings(since: rows[subject.node]?.own?.newsAt) { return }
+        if own.lacksPing, !isolation.hasGotAllPings(since: rows[subject.node]?.own?.newsAt) { return }
         if hesitates(toShow: own, of: subject, since: since, at: now) {
             candidates[subject] = since
             return
@@ -277,7 +275,7 @@ struct FleetTable: Sendable {
     }
 
     private func hesitates(toShow own: OwnTransition, of subject: Subject, since: Instant, at now: Instant) -> Bool {
-        if own.isJob { return false }
+        if own.isUrgent { return false }
         if own.to == .suspected, isolation.awaitsNodes(at: now) { return true }
         let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
         return changesSuspicion && now - since < Self.hesitation

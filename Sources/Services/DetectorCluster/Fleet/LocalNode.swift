@@ -42,7 +42,6 @@ struct LocalNode: Sendable {
     mutating func apply(
         _ transition: TransitionMessage, level: Int, packer: inout OwnTransition.Packer, at now: Instant?
     ) {
-        let isJob = transition.isJob
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
             case (_, .restored): break
@@ -56,19 +55,13 @@ struct LocalNode: Sendable {
                         max(0, transition.place.at.unixNanoseconds.subtractingSaturated(start.unixNanoseconds)))
             // The end of a split closes connections, too.
             case (.suspected, .connectionClosed): newsAt = now - SelfObservation.reconnectionTime
-            // A detector that was in the cluster from shortly before the run was due has missed no ping.
-            case (.suspected, .timeout) where isJob:
-                let margin = max(0, transition.silenceSeconds - (transition.expectedSeconds ?? 0))
-                newsAt = now - .nanoseconds(Int64(saturating: min(margin, 1e8) * 4 / 3 * 1e9))
+            case (.suspected, .timeout): newsAt = transition.timeToSeeMissedRun.map { now - $0 } ?? newsAt
             default: break
             }
         }
         if level == 0, transition.from == .new { isHeard = false }
-        // Three heartbeats have two gaps. A job reports its failure, or its start, only once.
-        let cause = transition.cause.flatMap(Evidence.Cause.init)
-        let isReported =
-            isJob && (cause == .failureReported || cause == .runTimeout || transition.run?.lastSuccess != nil)
-        if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || isReported {
+        // Three heartbeats have two gaps.
+        if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || transition.showsRun {
             isHeard = true
         }
         transitions[level] = OwnTransition(transition, packer: &packer)

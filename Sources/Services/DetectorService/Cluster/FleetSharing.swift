@@ -107,30 +107,6 @@ struct Adoption {
 }
 
 extension WatchedFleet {
-    /// Nil if the node is no job.
-    fileprivate func record(ofJob node: NodeIdentity) -> SharedRecord? {
-        guard let job = detector.inspector.sharedJob(of: NodeKey(of: node)),
-            let announcement = try? NodeAnnouncement(identity: node, labels: labels[node])
-        else { return nil }
-        return .job(announcement, job)
-    }
-
-    /// The end of a pause may excuse a run. A job that is forgotten, or now sends heartbeats, must not come back with a new detector.
-    mutating func noteChangedJobs(in events: [Event]) {
-        guard sharing?.isCaughtUp == true else { return }
-        for event in events {
-            switch event {
-            case .notice(let notice) where notice.code == .resumed:
-                if let node = notice.node, record(ofJob: node) != nil {
-                    sharing?.report(.jobChanged(node, isGone: false))
-                }
-            case .transition(let change) where change.to == .forgotten || change.from == .left && !change.isJob:
-                if watches(NodeKey(of: change.node)) { sharing?.report(.jobChanged(change.node, isGone: true)) }
-            default: break
-            }
-        }
-    }
-
     /// Takes the labels of a node from the cluster. A node that this detector does not hear needs them for the pause of its rack.
     mutating func adoptLabels(
         of node: NodeIdentity, unlessHeardAfter instant: Instant = Instant(nanoseconds: .min), at now: Instant

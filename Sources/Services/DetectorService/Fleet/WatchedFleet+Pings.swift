@@ -57,6 +57,14 @@ extension WatchedFleet {
             labels: labels[reason.node])
     }
 
+    /// Adds why the last run of each job failed that these events suspect.
+    func addFailuresOfJobs(in events: [Event], to texts: inout [NodeIdentity: String], at now: Instant) {
+        for case .transition(let change) in events where change.run != nil && change.to == .suspected {
+            texts[change.node] =
+                detector.inspector.job(of: NodeKey(of: change.node), at: now)?.failure ?? texts[change.node]
+        }
+    }
+
     /// Why the node's last probe or run failed; nil if none did since its last heartbeat. A job keeps that over a restart.
     func failure(of status: NodeStatus) -> String? {
         if let job = status.job { return job.failure }

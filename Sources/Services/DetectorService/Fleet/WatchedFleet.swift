@@ -208,10 +208,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// Events with the labels of their nodes. Forgotten nodes then lose their labels.
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
         var texts = failures.texts(for: events)
-        for case .transition(let change) in events where change.isJob && change.to == .suspected {
-            texts[change.node] =
-                detector.inspector.job(of: NodeKey(of: change.node), at: now)?.failure ?? texts[change.node]
-        }
+        addFailuresOfJobs(in: events, to: &texts, at: now)
         let batch = DetectorEvents(
             events: events, labels: labels.of(events), failures: texts, wallOffset: wallOffset,
             decided: now)

@@ -68,7 +68,7 @@ struct ClosingEvidence: Sendable {
         -> Duration?
     {
         let interval = nodes.ownInterval(slot)
-        guard interval != nil || !nodes[slot].isJob else { return nil }
+        guard interval != nil || nodes[slot].sendsHeartbeats else { return nil }
         var stated = SelfObservation.reconnectionTime
         switch nodes.rules(slot).onClose {
         case .time(let time): stated = .nanoseconds(time)

@@ -37,9 +37,7 @@ package struct Transition: Hashable, Sendable {
     /// The scheduled deadline for `.suspected`, the arrival for `.trusted`.
     package var at: Instant
     package var evidence: Evidence
-    /// Whether the node sends pings instead of numbered heartbeats.
-    package var isJob = false
-    /// Nil unless the node is a job.
+    /// Nil unless the node is a job, which sends pings instead of numbered heartbeats.
     package var run: RunFacts?
 }
 

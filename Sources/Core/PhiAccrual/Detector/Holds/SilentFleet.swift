@@ -87,14 +87,10 @@ struct SilentFleet<Model: ArrivalModel> {
     /// The sampler for a candidate whose time is up.
     func sampler(for slot: Int, at due: Int64) -> SilenceSampler {
         let node = nodes[slot]
-        var expectedAt = node.lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0)
-        // A hung run may time out before the next run is due. No other node can have been heard since that future instant, so
-        // the sample counts the nodes that were heard since the last ping instead.
-        if node.isJob, expectedAt > due { expectedAt = node.lastArrival }
         // After a period in which the detector received nothing, every node is overdue.
         return SilenceSampler(
             lastHeard: node.arrivedAt < disturbedUntil ? .min : node.lastArrival,
-            expectedAt: expectedAt,
+            expectedAt: nodes.expectedArrival(slot, timingOutAt: due),
             lateness: nodes.models[slot].latenessOfLast, now: due, group: node.group, wasHeld: clocks[slot].wasHeld)
     }
 

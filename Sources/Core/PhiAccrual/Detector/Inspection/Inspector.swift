@@ -177,9 +177,10 @@ package struct Inspector<Model: ArrivalModel> {
         return holds.publishedSince(for: nodes[slot]).map(Instant.init(nanoseconds:))
     }
 
+    /// - Precondition: The node is watched.
     func missing(_ slot: Int, at now: Instant) -> Int64 {
         // A job that is within its margin misses nothing, however long it rests.
-        if nodes[slot].isJob, !nodes[slot].state.isSuspectedAnywhere { return 0 }
+        guard nodes[slot].sendsHeartbeats || nodes[slot].state.isSuspectedAnywhere else { return 0 }
         guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
         let restart = nodes[slot].flags.contains(.exempt) ? clocks[slot].restart : nil
         let start = max(nodes[slot].lastArrival, restart?.countsFrom.nanoseconds ?? .min)

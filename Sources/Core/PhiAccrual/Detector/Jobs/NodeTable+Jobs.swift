@@ -31,6 +31,16 @@ extension NodeTable {
     /// The interval from which the retention of a job is derived, in nanoseconds; nil if the node is no job.
     func retainedIntervalOfJob(_ slot: Int) -> Int64? { job(slot).map { $0.period ?? Job.longestInterval / 3 } }
 
+    /// A job sends no heartbeats, so its interval is zero here.
+    func heartbeatInterval(_ slot: Int) -> Duration { self[slot].isJob ? .zero : interval(slot) }
+
+    /// When a node that times out at `due` should have been heard, in nanoseconds. A hung run may time out before the next run is
+    /// due. No other node can have been heard since that future instant, so the job's last ping stands for it.
+    func expectedArrival(_ slot: Int, timingOutAt due: Int64) -> Int64 {
+        let expected = self[slot].lastArrival.addingSaturated(models[slot].expectedGap ?? 0)
+        return self[slot].isJob && expected > due ? self[slot].lastArrival : expected
+    }
+
     /// In Unix nanoseconds.
     func wallTime(of instant: Instant) -> Int64 { instant.nanoseconds.addingSaturated(settings.wallOffset) }
     func instant(ofWallTime time: Int64) -> Instant {
@@ -49,10 +59,9 @@ extension NodeTable {
         evidence.expected = job.due.map { max(0, (instant(ofWallTime: $0) - lastRun).nanoseconds) }
     }
 
-    /// Marks the transition of a job as such, and adds the facts of its runs.
+    /// Adds the facts of a job's runs to its transition.
     func addJob(_ slot: Int, to transition: inout Transition) {
         guard let job = job(slot) else { return }
-        transition.isJob = true
         transition.run = RunFacts(
             job, isSuspected: transition.to == .suspected, successesNeeded: rules(slot).recovery.minConsecutive,
             at: wallTime(of: transition.at))

@@ -42,6 +42,11 @@ extension JobKeeper {
     }
 }
 
+extension NodeTable {
+    /// The runs of a job keep to the wall clock, so a persisted job notes its time, in Unix nanoseconds. Nil for other nodes.
+    func wallTimeOfJob(_ slot: Int, at now: Instant) -> Int64? { self[slot].isJob ? wallTime(of: now) : nil }
+}
+
 extension SavedNode {
     /// In a checkpoint of version 0.3.0, a job has no times of its own.
     mutating func placeFormerJob(layout: UInt32) {
