@@ -143,6 +143,8 @@ def options(run: Run) -> None:
         return {(each["idle"], each["interval"], each["count"]) if each["probes"] else () for each in found}
 
     run.expect(probes(7710) == {(2, 1, 8), (30, 10, 3)}, f"the detector probes its nodes: {probes(7710)}")
+    limits = {each["idle"]: each["unacknowledged"] for each in tcp_options(programs.detector.program, 7710)}
+    run.expect(limits.get(2) == 10_000, f"the detector gives up in time on a node to which it has connected: {limits}")
     run.expect(probes(7711) == probes(7712) == {(30, 10, 3)}, "the detector probes both connections of a subscriber")
 
 

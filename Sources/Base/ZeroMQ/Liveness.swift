@@ -28,7 +28,8 @@ package struct Liveness: Sendable {
     /// A detector, a relay, or a gossip agent to which senders connect. It is the sender that replaces a dead connection.
     package static let heartbeatListener = Liveness(probes: .leisurely)
     /// A detector that connects to nodes. A node may be too old to answer a ping, so only the kernel can find out that the node's
-    /// end is gone. The detector sends little, but its answer to the node's own ping may be under way, and stop the probes.
+    /// end is gone. Keepalive does that, except while the detector's answer to a ping of the node is unacknowledged. So that
+    /// time has a limit too.
     package static let heartbeatFetcher = Liveness(
         unacknowledged: 10_000, probes: Probes(idle: 2, interval: 1, count: 8),
         maxReconnectPause: Socket.maxReconnectInterval)

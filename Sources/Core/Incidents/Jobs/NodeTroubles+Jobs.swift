@@ -6,7 +6,8 @@ extension NodeVerdict {
     /// Whether the first level decides about the node, whichever level `incidents.level` names.
     var countsAtFirstLevel: Bool { isJob }
 
-    /// Why trust ends a trouble when it counts at last. That of a job has waited for a run, and any other for a new level.
+    /// The reason with which deferred trust ends a trouble. Trust in a job has waited for a run. Trust in another node has waited
+    /// for a new level.
     var deferredEndReason: Incident.EndReason { isJob ? .recovered : .reconfigured }
 }
 

@@ -17,7 +17,7 @@ extension Fleet {
         return nodes.filter { !self[$0].isJob || alike[self[$0].cause]?.count ?? 0 >= DomainSearch.minNodes }
     }
 
-    /// Call it when the pause of a node begins or ends.
+    /// Notes the time at which the pause of a job begins or ends. `timeForNextRun` needs it.
     mutating func noteChangeOfPause(of slot: Slot, at now: Instant) {
         if self[slot].isJob { resumptions[slot] = now }
     }

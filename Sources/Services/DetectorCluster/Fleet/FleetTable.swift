@@ -200,7 +200,7 @@ struct FleetTable: Sendable {
             untold.note(own: change, of: subject.node, shown: self[subject].shown.verdict, at: now)
         }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
-        if isAlone, own(subject)?.isUrgent == true { consider(subject, at: now) }
+        if isAlone, change.isUrgent { consider(subject, at: now) }
         let level = self[subject]
         let isUnknown =
             knowsState && hasClusterTime && level.common.verdict == .new

@@ -4,10 +4,13 @@ import PhiHeartbeatProtocol
 // What a detector's own verdict on a job means for its cluster. All detectors hear a heartbeat, but a ping goes to only one of them.
 
 extension TransitionMessage {
+    /// Whether it must be shown without hesitation. The next run of a job may follow within a second.
+    var isUrgent: Bool { isJob }
+
     /// Whether the detector itself has heard the node. It may know a job only through etcd.
     var showsHeartbeat: Bool { [.learning, .trusted].contains(to) && !isJob }
 
-    /// Whether the detector has got a ping of the job. A job reports its failure, or its start, only once.
+    /// Whether a run of the job is known. A job reports its failure, or its start, only once.
     var showsRun: Bool {
         let cause = cause.flatMap(Evidence.Cause.init)
         return isJob && (cause == .failureReported || cause == .runTimeout || run?.lastSuccess != nil)
@@ -23,7 +26,7 @@ extension TransitionMessage {
 }
 
 extension OwnTransition {
-    /// Whether it must be shown without hesitation. The next run of a job may follow within a second.
+    /// As `TransitionMessage.isUrgent`.
     var isUrgent: Bool { isJob }
 
     /// Whether it suspects a job for want of a ping, which may have gone to another detector.

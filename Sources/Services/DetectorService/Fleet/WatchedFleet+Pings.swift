@@ -57,7 +57,7 @@ extension WatchedFleet {
             labels: labels[reason.node])
     }
 
-    /// Adds why the last run of each job failed that these events suspect.
+    /// For each job that these events suspect, adds why its last run failed.
     func addFailuresOfJobs(in events: [Event], to texts: inout [NodeIdentity: String], at now: Instant) {
         for case .transition(let change) in events where change.run != nil && change.to == .suspected {
             texts[change.node] =
