@@ -167,7 +167,13 @@ import Testing
         while try audience.next(of: "n").to != .trusted {}
         let suspicion = try audience.next(of: "n")  // nothing calls `pulse` any more
         #expect(suspicion.to == .suspected)
-        node.pulse()
+        // A single pulse could expire before the node's thread runs.
+        let heard = try stage.status.heartbeats["fresh", default: 0]
+        let isHeardAgain = try repeatedly {
+            node.pulse()
+            return try stage.status.heartbeats["fresh", default: 0] > heard
+        }
+        try #require(isHeardAgain)
         let recovery = try audience.next(of: "n")
         #expect(recovery.to == .trusted && recovery.incarnation == suspicion.incarnation && recovery.missing > 5)
         node.stop()

@@ -50,7 +50,10 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let first = try await bed.detector("--state", bed.path("state"))
                 let watch = try await bed.watch(first)
-                _ = try bed.hourlyBeat("n", to: first, ["--while", "exit 3"])
+                // A node that ends at once waits only a second for its connection.
+                _ = try bed.hourlyBeat("n", to: first, ["--while", "until [ -e end ]; do sleep 0.05; done; exit 3"])
+                try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
+                try bed.write("", to: "end")
                 try await watch.transition(of: "n", to: .suspected)
                 first.program.terminate()
                 #expect(try await first.program.exit() == 0)

@@ -123,8 +123,9 @@ extension SystemTests {
                 let detector = try await bed.detector()
                 let hook = "while [ ! -e go ]; do sleep 0.1; done; echo seen $PHI_EVENT_SEQUENCE"
                 let watch = try await bed.watch(detector, running: hook, "--jobs", "2")
-                let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--nodes", "400", "--every", "250ms", "--for", "3s")
+                let subscriber = try await bed.watch(detector)
+                let swarm = try await bed.swarm("swarm", of: 400, every: "250ms", to: detector, seenBy: subscriber)
+                swarm.terminate()
                 #expect(try await swarm.exit() == 0)
                 let full = try await watch.note("that it waits") { $0.contains("slower than events") }
                 #expect(full.contains("1000 events are queued"))

@@ -77,8 +77,8 @@ extension SystemTests {
                 let good = try bed.beat("good", to: detector)
                 try await crowd.transition(of: "good", to: .trusted)
                 // Each of these nodes joins and leaves. That is far more events than a subscriber's queue holds unread.
-                let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--nodes", "300", "--every", "1s", "--for", "3s")
+                let swarm = try await bed.swarm("swarm", of: 300, to: detector, seenBy: crowd)
+                swarm.terminate()
                 #expect(try await swarm.exit() == 0)
                 try await crowd.events("leave", count: 300) { $0.transition?.to == .left }
                 good.terminate()

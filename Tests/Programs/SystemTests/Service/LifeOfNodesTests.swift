@@ -43,7 +43,12 @@ extension SystemTests {
                     #expect(verdicts.drop { $0 != .learning } == [.learning, .trusted, .suspected, .trusted, .left])
                 }
                 for line in watch.output + subscriber.output { try expectComplete(line) }
-                #expect(watch.output.count == watch.events.count && subscriber.output.count == watch.events.count)
+                #expect(subscriber.transitions == watch.transitions)
+                for program in [watch, subscriber] {
+                    program.terminate()
+                    _ = try await program.exit()
+                    #expect(program.output.count == program.events.count)
+                }
             }
         }
 

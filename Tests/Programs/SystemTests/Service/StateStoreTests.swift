@@ -120,7 +120,9 @@ extension SystemTests {
                     #expect(try await watch.notice("incident-opened").incident?.kind == .blind)
                     node.terminate()
                     let last = try await watch.transition(of: "node", to: .left)
-                    #expect(watch.events.map(\.place.sequence) == Array(1...last.place.sequence))
+                    // A busy detector may have reported a pause since.
+                    let sequences = watch.events.map(\.place.sequence)
+                    #expect(sequences == Array(1...UInt64(sequences.count)))
 
                     // A restart succeeds while the disk is still full, again without persistence.
                     first.program.crash()
