@@ -19,6 +19,11 @@ from live import Run, quantile, require
 LEVELS = {"suspect": "mistakes=1/1d", "patient": "mistakes=1/1d,after=7s,within=15x"}
 
 
+def until_status(run, agent, what, text, *options):
+    """Waits for a text in the agent's status. On a busy machine, an agent may not answer in time, which is exit status 2."""
+    until(what, lambda: text in run.output("status", "--control", agent.ready()["control"], *options, statuses=(0, 1, 2)), agent)
+
+
 class Cluster:
     def __init__(self, run):
         self.agents, self.prefix = [], []
@@ -45,7 +50,7 @@ class Phi(Cluster):
             join = [f"--join={self.agents[-1].ready()['address']}"]
         self.events = run.transitions(*(agent.ready()["events"] for agent in self.agents))
         for agent in self.agents:
-            until("all agents to be trusted", lambda: f"{size - 1} trusted" in run.output("status", "--control", agent.ready()["control"]))
+            until_status(run, agent, "all agents to be trusted", f"{size - 1} trusted")
 
     def suspicions(self, level):
         """When, by which agent, and of which."""
@@ -108,7 +113,7 @@ def joins(run):
     agents = [seed] + [run.start(run.phi, *options, f"--node={number}", *run.endpoints(number), join) for number in range(1, size)]
     started = max(next(at for at, line in agent.lines if "message=ready" in line) for agent in agents if agent.ready())
     for agent in agents:
-        until("all agents to be trusted", lambda: f"{size - 1} trusted" in run.output("status", "--control", agent.ready()["control"]))
+        until_status(run, agent, "all agents to be trusted", f"{size - 1} trusted")
     last = max(datetime.fromisoformat(node["since"][:26] + "+00:00").timestamp() for agent in agents
                for node in json.loads(run.output("status", "--json", "--control", agent.ready()["control"]))["nodes"])
     print(f"  {size} agents ran after {started - start:.1f} s; each trusted all others {last - started:.1f} s later")
@@ -162,8 +167,7 @@ def live(run):
     pairs = {(agent, node) for agent in range(size) if agent not in killed for node in killed}
     if run.short:
         for agent in {agent for agent, _ in pairs}:
-            control = clusters[0].agents[agent].ready()["control"]
-            until("a suspicion", lambda: f"agents/{killed[0]}" in run.output("status", "--control", control, "--state=suspected"))
+            until_status(run, clusters[0].agents[agent], "a suspicion", f"agents/{killed[0]}", "--state=suspected")
         return
     time.sleep(30)
     for name, find in verdicts.items():

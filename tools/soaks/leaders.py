@@ -139,7 +139,7 @@ def readers(run: Run) -> None:
     # A reader may see the token before the detector does, and only what the detector has seen outlasts the restore.
     seen = run.folder / "state/cluster-tokens"
     until("the stored token", lambda: seen.exists() and f'"highest":{token},' in seen.read_text(), detector.program)
-    detector.program.terminate()
+    detector.program.stop()
     for reader in (watcher, lead):
         reader.line("has no detector")
     restore(run, etcd, [cable], has_snapshot=True, other_writes=50)

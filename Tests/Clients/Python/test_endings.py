@@ -56,11 +56,15 @@ HOSTS = {
         """,
 }
 PRELUDE = """
+def until_known(meanwhile=lambda: None):
+    while not any(known.get("node") == NAME for known in phi.Client(timeout=60).nodes(group="lab")):
+        meanwhile()
+        time.sleep(0.05)
+
 def ready(node):
     while not node.is_subscribed:
         time.sleep(0.01)
-    while not any(known.get("node") == NAME for known in phi.Client(timeout=60).nodes(group="lab")):
-        time.sleep(0.05)
+    until_known()
 
 def stuck(library=ctypes.CDLL):
     import subprocess
@@ -70,12 +74,18 @@ def stuck(library=ctypes.CDLL):
         library(None).pthread_mutex_lock(mutex)
 
 async def fail_soon():
+    await asyncio.to_thread(until_known)
     await asyncio.sleep(1)
     raise ConnectionError
 
 async def serve():
     async with phi.heartbeat("lab", NAME, every=0.1):
         await asyncio.sleep(3600)
+
+async def time_out():
+    task = asyncio.create_task(serve())
+    await asyncio.to_thread(until_known)
+    await asyncio.wait_for(task, 1)
 """
 
 
@@ -98,8 +108,8 @@ BODIES = {
 }
 PROGRAMS = {
     "gather": Case("async def main(): await asyncio.gather(serve(), fail_soon())\nasyncio.run(main())", "suspected", 1, "ConnectionError"),
-    "wait-for": Case("asyncio.run(asyncio.wait_for(serve(), 1))", "suspected", 1, "TimeoutError"),
-    "caught-timeout": Case("try: asyncio.run(asyncio.wait_for(serve(), 1))\nexcept asyncio.TimeoutError: pass", "left", 0),
+    "wait-for": Case("asyncio.run(time_out())", "suspected", 1, "TimeoutError"),
+    "caught-timeout": Case("try: asyncio.run(time_out())\nexcept asyncio.TimeoutError: pass", "left", 0),
     "generator": Case("""
         def steps():
             with phi.heartbeat("lab", NAME) as node:
@@ -180,7 +190,11 @@ PROGRAMS = {
                 time.sleep(3600)
         asyncio.run(main())
         """, "suspected", None),
-    "no-pulse": Case("with phi.heartbeat('lab', NAME, every=0.1, pulse_timeout=2): time.sleep(3600)", "suspected", None),
+    "no-pulse": Case("""
+        with phi.heartbeat("lab", NAME, every=0.1, pulse_timeout=2) as node:
+            until_known(meanwhile=node.pulse)
+            time.sleep(3600)
+        """, "suspected", None),
     "sigterm-while-hung": Case("""
         with phi.Node("lab", NAME, min_interval=0.05) as node:
             for step in range(30):
