@@ -426,7 +426,7 @@ def outages(run):
     def local(words, *options):
         detector = HTTPDetector(run, "--cluster=shop", f"--name=d{free_port()}", *options)
         detector.program.line(words)
-        run.expect(detector.get("status")["cluster"]["scope"] == "local" and "its verdicts are local" in run.output("status", "--control", detector.at["control"]), words)
+        run.expect(detector.get("status")["cluster"]["scope"] == "local" and "its verdicts are local" in detector.phi("status"), words)
         return detector
     local("use 3.4 or later", "--etcd=http://" + serve(run, '{"etcdserver":"3.3.25"}')).kill()
     local("does not answer as etcd does", "--etcd=http://" + serve(run, "<html>")).kill()

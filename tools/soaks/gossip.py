@@ -20,8 +20,8 @@ LEVELS = {"suspect": "mistakes=1/1d", "patient": "mistakes=1/1d,after=7s,within=
 
 
 def until_status(run, agent, what, text, *options):
-    """Waits for a text in the agent's status. On a busy machine, an agent may not answer in time, which is exit status 2."""
-    until(what, lambda: text in run.output("status", "--control", agent.ready()["control"], *options, statuses=(0, 1, 2)), agent)
+    """Waits for a text in the agent's status."""
+    until(what, lambda: text in run.output("status", "--control", agent.ready()["control"], "--timeout=60s", *options), agent)
 
 
 class Cluster:
@@ -115,7 +115,7 @@ def joins(run):
     for agent in agents:
         until_status(run, agent, "all agents to be trusted", f"{size - 1} trusted")
     last = max(datetime.fromisoformat(node["since"][:26] + "+00:00").timestamp() for agent in agents
-               for node in json.loads(run.output("status", "--json", "--control", agent.ready()["control"]))["nodes"])
+               for node in json.loads(run.output("status", "--json", "--timeout=60s", "--control", agent.ready()["control"]))["nodes"])
     print(f"  {size} agents ran after {started - start:.1f} s; each trusted all others {last - started:.1f} s later")
 
 

@@ -68,7 +68,7 @@ def prometheus(run):
     until("the alert", lambda: query('ALERTS{alertname="PhiNodesSuspected", alertstate="firing"}'), server)
     print(f"  the alert fired {time.time() - start:.1f} s after SIGKILL")
     run.expect(get(detector.address, "/readyz")[0] == 200, "a suspicion does not change readiness")
-    run.output("forget", f"{group}/{name}", "--control", detector.endpoints["control"])
+    run.output("forget", f"{group}/{name}", "--control", detector.endpoints["control"], "--timeout=60s")
     run.expect(name not in get(detector.address, "/metrics")[1], "a forgotten node is absent from the next scrape")
 
 
@@ -78,7 +78,7 @@ def ports(run):
         return run.start(run.phi, "detect", *run.endpoints(name), *options)
 
     ready = [start(number).ready() for number in range(3)]
-    reports = sum("no HTTP: " in run.output("status", "--control", fields["control"]) for fields in ready)
+    reports = sum("no HTTP: " in run.output("status", "--control", fields["control"], "--timeout=60s") for fields in ready)
     # Another program of this machine may have the port.
     run.expect(reports >= 2 and reports == sum(fields["http"] == "off" for fields in ready), "status says which have no HTTP")
     for address, reason in [(HTTPDetector(run).address, "the port is in use"), ("*:7780", "--insecure")]:

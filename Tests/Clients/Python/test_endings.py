@@ -153,7 +153,7 @@ PROGRAMS = {
             for step in range(30):
                 node.beat()
                 time.sleep(0.06)
-            phi.Client().pause(f"lab/{NAME}", seconds=600)
+            phi.Client(timeout=60).pause(f"lab/{NAME}", seconds=600)
             time.sleep(2)
             os.kill(os.getpid(), signal.SIGTERM)
         """, "left", -signal.SIGTERM),
@@ -226,7 +226,7 @@ PROGRAMS = {
     "failure-in-own-pause": Case("""
         with phi.heartbeat("lab", NAME) as node:
             ready(node)
-            phi.Client().pause(f"lab/{NAME}", seconds=600)
+            phi.Client(timeout=60).pause(f"lab/{NAME}", seconds=600)
             raise OSError
         """, "suspected", 1, "OSError"),
     "decorator": Case("""

@@ -105,7 +105,7 @@ def dockerfile(text, _, request):
     program, *arguments = json.loads(re.search(r"^ENTRYPOINT (.*)", text, re.MULTILINE)[1])
     invitation = run.output("invite", "web", "--state=state").split()[-1]
     node = run.start(Path(run.phi).with_name(program), *arguments, "sleep", "1000", env={"PHI_INVITATION": invitation})
-    until("the node", lambda: "web/" in run.output("status", "--all", statuses=(0, 1, 2)), node)
+    until("the node", lambda: "web/" in run.output("status", "--all", "--timeout=60s"), node)
     node.stop()
 
 

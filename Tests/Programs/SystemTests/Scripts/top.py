@@ -86,7 +86,7 @@ def endings(run):
     """pipes, plain terminals, signals, and a terminal that is closed"""
     detector = HTTPDetector(run)
     detector.announce([f"g/{name}" for name in UNUSUAL_NAMES])
-    run.output("pause", "g/null", "--for=1h", "--control", detector.at["control"])
+    detector.phi("pause", "g/null", "--for=1h")
     text = run.output("top", "--control", detector.at["control"])
     assert len({line.split()[0] for line in text.splitlines() if line.startswith("g/")}) == len(UNUSUAL_NAMES) and not {"\x1b", "\u202e"} & set(text), text
     terminal = Terminal(run, detector)

@@ -66,7 +66,7 @@ def manual(run):
             elif "\nphi join " in (output := machines[name].call(line)):
                 tokens.append(token_in(output))
     web.call("phi beat --once --group jobs --node logs --every 1d -- true")
-    assert "jobs/logs" in monitor.call("phi status --all") and "after=5s" in monitor.call("phi tune")
+    assert "jobs/logs" in monitor.call("phi status --all --timeout 60s") and "after=5s" in monitor.call("phi tune")
     until("the refusal of the operator", lambda: "does not admit" in laptop.call("phi status", None))
     assert "requires a key" in laptop.call("PHI_INVITATION=none phi status --control 192.0.2.1 --insecure", 2)
     assert "refused" in laptop.call("bash -c 'echo > /dev/tcp/192.0.2.1/7780'", 1)
@@ -123,8 +123,8 @@ def rights(run):
     assert "refuses this node" in node.call(python % 'with phi.job("db", "b"): pass')
     until("the problem", lambda: "db/b" in problems(detector).get("refused-sender", ""))
     assert "db/b" in detector.get("overview")["headline"]["text"] and "db/b" not in [each["node"] for each in detector.get("nodes")["nodes"]]
-    assert "no node matches" in reader.call("phi status --group db", 1)
-    reader.call("phi status --node web/a")
+    assert "no node matches" in reader.call("phi status --group db --timeout 60s", 1)
+    reader.call("phi status --node web/a --timeout 60s")
 
     shown = detector.program.log() + detector.phi("history") + json.dumps([detector.get(path) for path in ("overview", "configuration")])
     shown += reader.call(f"phi detect --listen {address} --state fleet --check-config; phi invite --list --state fleet; phi join a {token}", 64)

@@ -57,7 +57,7 @@ def memory(run):
     detector = HTTPDetector(run)
     assert "no selected node was watched" in history(run, detector).stdout
     detector.announce([f"{name}/{name}" for name in UNUSUAL_NAMES] + ["web/a", "web/b"])
-    run.output("pause", "web/a", "--for=1h", "--control", detector.at["control"])
+    detector.phi("pause", "web/a", "--for=1h")
     answer = detector.get("availability", seconds=3600, buckets=6)
     assert answer["memory_only"] and answer["bucket_seconds"] == 600 and answer["level"] == "suspect" and answer["total"]["availability"] == 1
     assert sorted(group["group"] for group in answer["groups"]) == sorted([*UNUSUAL_NAMES, "web"])
