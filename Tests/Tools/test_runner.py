@@ -147,6 +147,14 @@ class Runner(unittest.TestCase):
         self.python_tests("os._exit(0)")
         self.assertEqual(self.last_line(1, [unit("passes")]), "1 passed, 1 failed, 0 skipped")
 
+    def test_a_file_of_pytest_may_skip_itself_but_must_have_a_test(self):
+        self.python_tests()
+        self.assertEqual(self.last_line(1, [], "--filter", "^Python/"), "0 passed, 1 failed, 0 skipped")
+        self.write("Tests/Clients/Python/test_a.py", "import pytest\npytest.importorskip('absent', reason='needs a package')")
+        output = self.output(0, [], "--filter", "^Python/")
+        self.assertIn("1 skipped: needs a package\n", output)
+        self.assertNotIn("FAILED", output)
+
     def test_the_build_shows_its_progress(self):
         with (self.root / "tools/lib/jobs.py").open("a") as file:
             file.write("PROGRESS_INTERVAL = 0.1\n")

@@ -39,6 +39,7 @@ class Job:
     environment: Mapping[str, str] = field(default_factory=dict)  # in addition to that of this process
     is_isolated: bool = False  # with its own ports and mounts, if this user may have them
     shows_progress: bool = False  # prints its latest line now and then
+    harmless_statuses: Collection[int] = ()  # they count as 0
 
 
 @dataclass
@@ -186,6 +187,8 @@ class Lanes:
 
     def finish(self, started: Started, status: int, processor_seconds: float) -> Outcome:
         started.process.returncode = status
+        if status in started.job.harmless_statuses:
+            status = 0
         outcome = Outcome(started.job, status, started.time - self.start, time.monotonic() - started.time, processor_seconds, started.text())
         result = {0: "passed", -signal.SIGALRM: "FAILED at its time limit"}.get(status, f"FAILED with status {status}")
         self.say(f"{result}: {outcome.job.name}, {outcome.seconds:.0f} s, {processor_seconds:.0f} s of processor time")
