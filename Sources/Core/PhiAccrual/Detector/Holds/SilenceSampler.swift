@@ -81,34 +81,34 @@ struct SilenceSampler {
     }
 }
 
-/// Visits each index once, in an order that senders cannot predict.
+/// Visits each index once, in an order that senders cannot predict. However soon a sample ends, it is spread evenly over the indices.
+///
+/// That matters because neighbours are often alike: they may be due at the same time, or be in the same rack. The lowest bit of a
+/// counter chooses a half of the indices, the next bit a half of that half, and so on. Which half a bit stands for is random.
 private struct ShuffledIndices: Sequence, IteratorProtocol {
-    private var place: Int
-    private var left: Int
-    private let step: Int
+    private var counter: UInt64 = 0
+    private let key: UInt64
+    private let bits: Int
     private let count: Int
 
     init(past count: Int, using random: inout SplitMix64) {
-        (self.count, left) = (count, count)
-        place = count > 0 ? Int.random(in: 0..<count, using: &random) : 0
-        // A step that has no common divisor with the count reaches every index.
-        var step = 1
-        if count > 2 {
-            repeat { step = Int.random(in: 1..<count, using: &random) } while !Self.isPrime(step, to: count)
-        }
-        self.step = step
+        self.count = count
+        bits = Int.bitWidth - Swift.max(0, count - 1).leadingZeroBitCount
+        key = random.next()
     }
 
     mutating func next() -> Int? {
-        guard left > 0 else { return nil }
-        left -= 1
-        defer { place = (place + step) % count }
-        return place
-    }
-
-    private static func isPrime(_ step: Int, to count: Int) -> Bool {
-        var (greater, less) = (count, step)
-        while less > 0 { (greater, less) = (less, greater % less) }
-        return greater == 1
+        while counter >> bits == 0 {
+            // The parts are numbered as in a heap: all indices are part 1, and its halves are the parts 2 and 3.
+            var part: UInt64 = 1
+            for bit in 0..<bits {
+                var coin = SplitMix64(seed: key &+ part)
+                part = 2 * part + (((counter >> bit) ^ coin.next()) & 1)
+            }
+            counter += 1
+            let index = Int(part) - (1 << bits)
+            if index < count { return index }
+        }
+        return nil
     }
 }
