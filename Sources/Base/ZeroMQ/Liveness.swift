@@ -28,8 +28,8 @@ package struct Liveness: Sendable {
     /// A detector, a relay, or a gossip agent to which senders connect. It is the sender that replaces a dead connection.
     package static let heartbeatListener = Liveness(probes: .leisurely)
     /// A detector that connects to nodes. A node may be too old to answer a ping, so only the kernel can find out that the node's
-    /// end is gone. Keepalive does that, except while the detector's answer to a ping of the node is unacknowledged. So that
-    /// time has a limit too.
+    /// end is gone. Keepalive finds that out, but the kernel sends no probes while data is unacknowledged. The detector sends such
+    /// data when it answers a ping of the node, so the time for an acknowledgement needs a limit too.
     package static let heartbeatFetcher = Liveness(
         unacknowledged: 10_000, probes: Probes(idle: 2, interval: 1, count: 8),
         maxReconnectPause: Socket.maxReconnectInterval)

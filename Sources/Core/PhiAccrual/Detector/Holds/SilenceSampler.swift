@@ -99,7 +99,8 @@ private struct ShuffledIndices: Sequence, IteratorProtocol {
 
     mutating func next() -> Int? {
         while counter >> bits == 0 {
-            // The parts are numbered as in a heap: all indices are part 1, and its halves are the parts 2 and 3.
+            // The parts are numbered as in a heap: all indices are part 1, and the halves of part n are the parts 2n and 2n + 1.
+            // Each part has its own coin, which is the same at each visit. So two counters never end at the same index.
             var part: UInt64 = 1
             for bit in 0..<bits {
                 var coin = SplitMix64(seed: key &+ part)

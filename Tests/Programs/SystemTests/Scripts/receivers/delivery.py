@@ -99,7 +99,7 @@ def prometheus(run):
     server = run.start("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={address}")
 
     def summaries():
-        """Also of pending alerts. That about a missing detector is pending until its rule has seen the first scrape."""
+        """The summaries of all alerts, also of pending ones. The alert about a missing detector is pending until the first scrape."""
         status, text = get(address, "/api/v1/alerts")
         alerts = json.loads(text)["data"]["alerts"] if status == 200 else []
         return sorted(alert["annotations"]["summary"].partition(" (")[0] for alert in alerts)
