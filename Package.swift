@@ -313,7 +313,7 @@ let tests: [Target] = [
         ], exclude: ["Fixtures"]),
     .tests(
         .analysis, "PlanningTests",
-        ["PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTraces"]),
+        ["PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTestSupport", "PhiTraces",]),
     .tests(
         .analysis, "RecordingsTests",
         ["PhiAccrual", "PhiBinaryCoding", "PhiRecordings", "PhiTestSupport", "PhiTraces"],

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension Tag {
-    /// Takes seconds rather than milliseconds, and repeats in the whole system what faster tests check in parts.
+    /// Takes many seconds, and has no quicker form.
     /// `tools/test` skips such a test; `tools/test --all` runs it. The test's suite needs the trait `slowTestsOnRequest`.
     @Tag package static var slow: Tag
 }

@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiPlanning
+import PhiTestSupport
 import Testing
 
-@Suite struct `Topologies` {
+@Suite(.slowTestsOnRequest) struct `Topologies` {
     private func fleet(_ nodes: Int, every interval: Duration = .seconds(1), relays: Int = 1) throws -> PlannedFleet {
         let size = try HeartbeatSize(
             of: try NodeIdentity(group: "nodes", name: "node-1"), every: interval.nanoseconds,
@@ -34,7 +35,7 @@ import Testing
         #expect(try traffic("hub", fleet).messages == 1)
     }
 
-    @Test func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`() throws {
+    @Test(.tags(.slow)) func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`() throws {
         let (small, large) = (try traffic("gossip", fleet(10)), try traffic("gossip", fleet(10_000)))
         // At most twelve pushes a second, and their answers.
         #expect((4...10).contains(small.messages / 10) && abs(large.messages / 10_000 - 24) < 0.5)
@@ -43,7 +44,7 @@ import Testing
         #expect(try traffic("gossip", fleet(1)).bytes == 0)
     }
 
-    @Test func `a billion nodes have finite numbers`() throws {
+    @Test(.tags(.slow)) func `a billion nodes have finite numbers`() throws {
         for topology in Topology.all {
             let traffic = try topology.traffic(of: try fleet(1_000_000_000, every: .milliseconds(1), relays: 100_000))
             #expect(traffic.messages >= 1e11 && traffic.bytes > traffic.messages && traffic.bytes.isFinite)

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiNetworkProfiles
 import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `Heartbeats that wait in the queues of the system` {
@@ -24,7 +25,7 @@ import Testing
         #expect(try suspicions("at 5s lag-detector by=700ms for=10s\nat 8s power-loss 3") == base + 3)
     }
 
-    @Test(arguments: 0..<30 as Range<UInt64>) func `cause no suspicion, and hide no death`(seed: UInt64) throws {
+    @Test(arguments: seeds(30, quickly: 3)) func `cause no suspicion, and hide no death`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         // Short times are as likely as long ones.
         func milliseconds(upTo limit: Int) -> Int {

@@ -1,5 +1,6 @@
 import Foundation
 import PhiTraces
+import PhiTestSupport
 import Testing
 
 private let columns = "node,seq,sent_ns,arrival_ns"
@@ -112,7 +113,7 @@ private let openings =
         }
         #expect(lines == [2, 2])
     }
-    @Test(arguments: 0..<300 as Range<UInt64>) func `never traps, whatever its bytes are`(seed: UInt64) {
+    @Test(arguments: seeds(300, quickly: 60)) func `never traps, whatever its bytes are`(seed: UInt64) {
         var bytes = Array(longTrace(rows: 30).text.utf8)
         var state = seed
         for _ in 0...(seed % 4) {

@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test(arguments: kinds, inFull(0..<8 as Range<UInt64>, quickly: 1..<3))
+    @Test(arguments: kinds, inFull(0..<8 as Range<UInt64>, quickly: 2..<4))
     func `sends what is firing first and within ten seconds of a return, whatever has piled up`(
         kind: Receiver.Kind, seed: UInt64
     ) throws {
@@ -81,7 +81,7 @@ import Testing
         #expect(bench.state.pending == refused.count && bench.state.failure == "status 500")
     }
 
-    @Test(arguments: cases(kinds, quicklyOneIn: 3), failures) func `tries a receiver that is away at a modest rate`(
+    @Test(arguments: inFull(kinds, quickly: [kinds[0]]), failures) func `tries a receiver that is away at a modest rate`(
         kind: Receiver.Kind, failure: Outcome
     ) {
         var bench = Bench(kind)

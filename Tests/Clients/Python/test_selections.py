@@ -1,5 +1,6 @@
 """Each way to select nodes, with each command and each part of the configuration that selects."""
 import json
+import os
 import re
 import subprocess
 
@@ -15,6 +16,8 @@ FORMS = {
     "--label=zone=eu-1": "1", "--label=zone=eu-*": "13", "--label=zone=eu-2,us-1": "23", "--label=zone": "123", "--label=!zone": "4",
     "--label=zone!=eu-1": "234",
 }
+# Each form takes a dozen commands. So only `tools/test --all` tries all forms with all commands.
+FORMS_FOR_ALL_COMMANDS = list(FORMS.items())[::1 if "PHI_ALL_TESTS" in os.environ else 6]
 
 
 def numbers(text):
@@ -54,7 +57,7 @@ class Site:
 
 def test_all_commands_select_alike(bed, monkeypatch):
     site = Site(bed, monkeypatch)
-    for form, selected in FORMS.items():
+    for form, selected in FORMS_FOR_ALL_COMMANDS:
         for command in ("status --all", "top --once", "history --availability", "explain"):
             assert numbers(site.phi(f"{command} {form}").stdout) == selected, (command, form)
         assert site.watch(form) == site.watch(f"--members {form}") == selected, form

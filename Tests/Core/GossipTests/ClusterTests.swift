@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiGossip
 import PhiNetworkProfiles
 import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `A cluster that gossips` {
@@ -19,7 +20,7 @@ import Testing
         return try GossipCluster(of: size, configuration, detectors: detectors, watching: watching, seed: seed)
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64]) func `knows a new agent after a few rounds`(seed: UInt64) throws {
+    @Test(arguments: inFull([1, 2, 3] as [UInt64], quickly: [1])) func `knows a new agent after a few rounds`(seed: UInt64) throws {
         let size = 64
         var cluster = try Self.cluster(of: size + 1, seed: seed)
         cluster.start(0..<size)
@@ -30,7 +31,7 @@ import Testing
         #expect(cluster.agents[size].nodeCount == size)
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: inFull([1, 2, 3] as [UInt64], quickly: [1]))
     func `learns all names within the limit on bytes when many join through one seed at once`(seed: UInt64) throws {
         let size = 60
         var cluster = try Self.cluster(of: size, seed: seed)

@@ -10,7 +10,7 @@ import Testing
     private static let second: Int64 = 1_000_000_000
     /// `PHI_GOSSIP_LIVES` asks for more.
     private static let lives =
-        ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? inFull(20, quickly: 6)
+        ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? inFull(20, quickly: 2)
 
     private static func cluster(
         of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400, maxBytes: Int = 20_000

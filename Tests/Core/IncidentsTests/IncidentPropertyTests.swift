@@ -151,7 +151,7 @@ private struct Coverage {
         }
     }
 
-    @Test(arguments: [(100_000, 1), (6000, 3)])
+    @Test(arguments: inFull([(100_000, 1)], quickly: []) + [(6000, 3)])
     func `are few and small at 100,000 nodes and label values`(count: Int, every: Int) throws {
         var watch = Watch([:])
         let nodes = try (0..<count).map { try NodeIdentity(group: "g", name: "n\($0)") }

@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @Suite struct `An observer that starts between failures` {
-    @Test(arguments: 0..<200 as Range<UInt64>) func `groups them like one that has always run`(seed: UInt64) throws {
+    @Test(arguments: seeds(200, quickly: 10)) func `groups them like one that has always run`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var steady = Watch(Bool.random(using: &random) ? datacenter : unlabelled("web", 12)) { $0.after = .seconds(3) }
         var late = steady

@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiTuning
+import PhiTestSupport
 import Testing
 
 @testable import PhiDetectorService
@@ -122,7 +123,7 @@ private struct TroubledFleet {
         }
     }
 
-    @Test(arguments: 0..<32 as Range<UInt64>) func `hold for each suggestion, and none hides a fault`(seed: UInt64)
+    @Test(arguments: seeds(32, quickly: 8)) func `hold for each suggestion, and none hides a fault`(seed: UInt64)
         throws
     {
         let fleet = try TroubledFleet(seed: seed)
@@ -157,7 +158,7 @@ private struct TroubledFleet {
         #expect(Advisor.advise(nodes, under: tuned, after: past) { _ in true }.suggestions.isEmpty)
     }
 
-    @Test(arguments: 0..<32 as Range<UInt64>) func `hold for what-if, from heartbeats and from the history`(
+    @Test(arguments: seeds(32, quickly: 4)) func `hold for what-if, from heartbeats and from the history`(
         seed: UInt64
     ) throws {
         let fleet = try TroubledFleet(seed: seed)

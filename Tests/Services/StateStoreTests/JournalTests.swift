@@ -2,11 +2,12 @@ import Foundation
 import PhiAccrual
 import PhiBinaryCoding
 import PhiHeartbeatProtocol
+import PhiTestSupport
 import Testing
 
 @testable import PhiStateStore
 
-@Suite struct `The journal` {
+@Suite(.slowTestsOnRequest) struct `The journal` {
     private static let node = try? NodeIdentity(group: "g", name: "n1")
     private static let records: [JournalRecord] = [
         JournalRecord(number: 1, plain: [.transition(1, of: "ünï’"), .notice(2), .notice(3, of: "n1")], changes: []),
@@ -106,7 +107,7 @@ import Testing
         withExtendedLifetime(journal) {}
     }
 
-    @Test func `refuses a record that is too large`() throws {
+    @Test(.tags(.slow)) func `refuses a record that is too large`() throws {
         let scratch = Scratch()
         let journal = try journal(in: scratch)
         var event = StoredEvent.notice(1)

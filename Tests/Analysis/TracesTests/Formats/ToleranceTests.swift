@@ -1,4 +1,5 @@
 import PhiTraces
+import PhiTestSupport
 import Testing
 
 @Suite struct `Each format` {
@@ -18,7 +19,7 @@ import Testing
             reading.rows.count == 119 && reading.summary?.dropped.values.reduce(0, +) == 1, "\(reading.error as Any)")
     }
 
-    @Test(arguments: files, ["size = 12\n", "a=1 b=2\n", "    0.5, 17,\n"])
+    @Test(arguments: files, cases(["size = 12\n", "a=1 b=2\n", "    0.5, 17,\n"], quicklyOneIn: 3))
     func `may follow a long preamble`(file: MadeTable, line: String) {
         let reading = Reading(String(repeating: line, count: 700) + file.text)
         #expect(reading.rows == file.read().rows, "\(reading.error as Any)")

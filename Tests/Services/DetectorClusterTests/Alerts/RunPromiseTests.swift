@@ -5,7 +5,7 @@ import PhiTestSupport
 import Testing
 
 @Suite struct `Each failed, missed, or hung run` {
-    @Test(arguments: historySeeds(32, quickly: 8)) func `is told with its reason, until a run succeeds`(seed: UInt64)
+    @Test(arguments: historySeeds(32, quickly: 4)) func `is told with its reason, until a run succeeds`(seed: UInt64)
         throws
     {
         try JobSite(seed: seed).run()

@@ -7,7 +7,7 @@ import Testing
 @testable import PhiDetectorService
 
 @Suite(.slowTestsOnRequest) struct `Three detectors on etcd` {
-    @Test func `give a new one the incidents of nodes that died one by one`() throws {
+    @Test(.tags(.slow)) func `give a new one the incidents of nodes that died one by one`() throws {
         let history = try TwinHistory(seed: 1)
         for node in 0..<6 {
             try history.wait(80)
@@ -45,7 +45,7 @@ import Testing
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
-    @Test(arguments: [false, true]) func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
+    @Test(arguments: inFull([false, true], quickly: [false])) func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
         throws
     {
         let history = try TwinHistory(seed: 1)
@@ -86,7 +86,7 @@ import Testing
         #expect(history.members[1]?.nodesInIncidents == [["web/n3"]])
     }
 
-    @Test(arguments: [false, true]) func `do not page for the hold of one that is cut off`(losesEtcd: Bool) throws {
+    @Test(arguments: inFull([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(losesEtcd: Bool) throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
         let sender = try #require(history.members.compactMap { $0?.member }.first { $0.part.standing.isSender })
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `say that they miss most nodes if they hold them without etcd`() throws {
+    @Test(.tags(.slow)) func `say that they miss most nodes if they hold them without etcd`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
         for member in history.members { member?.member?.etcd.isCut = true }
@@ -253,7 +253,7 @@ import Testing
     }
 
     /// In these histories, the job succeeds again a few seconds after the detectors have voted on its missed run.
-    @Test(arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(seed: UInt64) throws {
+    @Test(.tags(.slow), arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(seed: UInt64) throws {
         let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: false)
         try history.run()
         #expect(history.violations == [])

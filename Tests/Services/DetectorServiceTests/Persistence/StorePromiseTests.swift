@@ -11,7 +11,7 @@ import Testing
 /// What Phi has acknowledged or shown is there after any restart, or a person is told what is lost. And no person is told of a loss
 /// without damage. The judge is a detector that never stopped, and that has seen only what a restored backup had seen.
 @Suite struct `A detector with a state store` {
-    @Test(arguments: 0..<6 as Range<UInt64>) func `shows what one that never stopped shows`(seed: UInt64) async throws {
+    @Test(arguments: seeds(6, quickly: 2)) func `shows what one that never stopped shows`(seed: UInt64) async throws {
         try await StoredHistory(seed: seed).run()
     }
 
