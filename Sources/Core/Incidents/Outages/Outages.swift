@@ -208,7 +208,7 @@ struct Outages: Sendable {
         let ofParent = fleet.parent(of: slot).flatMap { fleet[$0].repairedAt }
         let repairs = fleet[slot].domains.map { fleet.domains[$0].repairedAt } + [ofParent]
         guard let repair = repairs.compactMap(\.self).max(), repair > expectedAt else { return false }
-        let due = repair + timeToReturn(of: slot, in: fleet)
+        let due = repair + timeToReturn(of: fleet[slot], from: nil)
         if due > now { setDue(slot, due) }
         return due > now
     }
@@ -329,15 +329,15 @@ struct Outages: Sendable {
     // MARK: After a repair
 
     /// How long a node may stay silent after the repair of its cause.
-    private func timeToReturn(of slot: Slot, in fleet: Fleet) -> Duration {
-        let isAwaited = table.causes[slot].flatMap { table.outages[$0]?.awaitsReturn(of: fleet[slot]) } ?? true
-        return max(settings.after, IncidentTiming.grace) + .nanoseconds(isAwaited ? fleet[slot].timeout : 0)
+    private func timeToReturn(of node: Fleet.Node, from outage: Outage?) -> Duration {
+        let isAwaited = outage?.awaitsReturn(of: node) ?? true
+        return max(settings.after, IncidentTiming.grace) + .nanoseconds(isAwaited ? node.timeout : 0)
     }
 
     private mutating func scheduleRelease(of cause: Cause, in fleet: Fleet, at now: Instant) {
         repairTimers[cause] = nil
         guard let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
-        let times = outage.members.map { timeToReturn(of: $0, in: fleet) }
+        let times = outage.members.map { timeToReturn(of: fleet[$0], from: outage) }
         guard let shortest = times.min() else { return }
         table.noteLossOfCause(cause, at: now)
         // Nodes with similar timeouts wait for each other, so that they can share their next incident.
@@ -350,7 +350,9 @@ struct Outages: Sendable {
         // A member may have come back since the timer was set. The next finding sets it again.
         let isUpToDate = table.changed.insert(cause).inserted && !table.improved.contains(cause)
         guard isUpToDate, let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
-        var stragglers = outage.members.filter { outage.lastProgress + timeToReturn(of: $0, in: fleet) <= now }.sorted()
+        var stragglers = outage.members.filter {
+            outage.lastProgress + timeToReturn(of: fleet[$0], from: outage) <= now
+        }.sorted()
         let released = stragglers
         for slot in stragglers { table.remove(slot, .merged, in: fleet, at: now) }
         let failing = failingDomains(in: fleet, includingRepaired: true)
