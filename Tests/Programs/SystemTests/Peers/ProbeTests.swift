@@ -109,7 +109,8 @@ extension SystemTests {
                 try bed.write(
                     "targets:\n  - {node: db, livenessProbe: {tcpSocket: {port: \(port)}, periodSeconds: 0.3}}\n",
                     to: "p.yaml")
-                let detector = try await isLocal ? bed.detector("--probe", "p.yaml") : bed.detector()
+                // With this floor no silence causes a suspicion, so the first one is the prober's report.
+                let detector = try await bed.detector(isLocal ? ["--probe", "p.yaml"] : [], model: "normal,floor=100")
                 let watch = try await bed.watch(detector)
                 if !isLocal { try bed.phi("probe", "--file", "p.yaml", "--to", detector.heartbeats) }
                 try await watch.transition(of: "db", to: .trusted)
