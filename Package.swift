@@ -313,7 +313,10 @@ let tests: [Target] = [
         ], exclude: ["Fixtures"]),
     .tests(
         .analysis, "PlanningTests",
-        ["PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTestSupport", "PhiTraces",]),
+        [
+            "PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTestSupport",
+            "PhiTraces",
+        ]),
     .tests(
         .analysis, "RecordingsTests",
         ["PhiAccrual", "PhiBinaryCoding", "PhiRecordings", "PhiTestSupport", "PhiTraces"],

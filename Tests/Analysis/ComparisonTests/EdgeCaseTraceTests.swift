@@ -9,7 +9,9 @@ import Testing
 
 /// Files can contain anything. A comparison must still end with finite numbers.
 @Suite struct `A comparison on an edge-case trace` {
-    @Test(arguments: cases(EdgeCaseTrace.allCases, quicklyOneIn: 3)) func `ends with finite numbers`(trace: EdgeCaseTrace) throws {
+    @Test(arguments: cases(EdgeCaseTrace.allCases, quicklyOneIn: 3)) func `ends with finite numbers`(
+        trace: EdgeCaseTrace
+    ) throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("phi-\(UUID().uuidString).csv").path
         defer { try? FileManager.default.removeItem(atPath: path) }
         try trace.text.write(toFile: path, atomically: false, encoding: .utf8)

@@ -35,7 +35,9 @@ import Testing
         #expect(try traffic("hub", fleet).messages == 1)
     }
 
-    @Test(.tags(.slow)) func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`() throws {
+    @Test(.tags(.slow)) func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`()
+        throws
+    {
         let (small, large) = (try traffic("gossip", fleet(10)), try traffic("gossip", fleet(10_000)))
         // At most twelve pushes a second, and their answers.
         #expect((4...10).contains(small.messages / 10) && abs(large.messages / 10_000 - 24) < 0.5)

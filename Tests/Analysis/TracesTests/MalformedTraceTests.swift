@@ -1,6 +1,6 @@
 import Foundation
-import PhiTraces
 import PhiTestSupport
+import PhiTraces
 import Testing
 
 private let columns = "node,seq,sent_ns,arrival_ns"

@@ -81,7 +81,8 @@ import Testing
         #expect(bench.state.pending == refused.count && bench.state.failure == "status 500")
     }
 
-    @Test(arguments: inFull(kinds, quickly: [kinds[0]]), failures) func `tries a receiver that is away at a modest rate`(
+    @Test(arguments: inFull(kinds, quickly: [kinds[0]]), failures)
+    func `tries a receiver that is away at a modest rate`(
         kind: Receiver.Kind, failure: Outcome
     ) {
         var bench = Bench(kind)

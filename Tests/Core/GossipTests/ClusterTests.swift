@@ -20,7 +20,9 @@ import Testing
         return try GossipCluster(of: size, configuration, detectors: detectors, watching: watching, seed: seed)
     }
 
-    @Test(arguments: inFull([1, 2, 3] as [UInt64], quickly: [1])) func `knows a new agent after a few rounds`(seed: UInt64) throws {
+    @Test(arguments: inFull([1, 2, 3] as [UInt64], quickly: [1])) func `knows a new agent after a few rounds`(
+        seed: UInt64
+    ) throws {
         let size = 64
         var cluster = try Self.cluster(of: size + 1, seed: seed)
         cluster.start(0..<size)

@@ -1,8 +1,8 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiIncidents
-import PhiTuning
 import PhiTestSupport
+import PhiTuning
 import Testing
 
 @testable import PhiDetectorService

@@ -68,8 +68,9 @@ import Testing
         expectAlike(try WatchedLife(past + present), try WatchedLife(present))
     }
 
-    @Test(arguments: cases(Spread.allCases, quicklyOneIn: 3), Spread.allCases) func `after a change of spread`(from: Spread, to: Spread) throws
-    {
+    @Test(arguments: cases(Spread.allCases, quicklyOneIn: 3), Spread.allCases) func `after a change of spread`(
+        from: Spread, to: Spread
+    ) throws {
         var draw = LifeGenerator(seed: 1)
         let past = draw.steps(3000, at: 1, from)
         let present = draw.steps(40_000, at: 1, to)

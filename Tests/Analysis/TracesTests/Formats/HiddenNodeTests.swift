@@ -1,6 +1,6 @@
 import PhiAccrual
-import PhiTraces
 import PhiTestSupport
+import PhiTraces
 import Testing
 
 @Suite struct `A log that is read as one node` {
@@ -15,7 +15,10 @@ import Testing
         ]
     }
 
-    @Test(arguments: cases(["node:a@,seq:#", "node=a@,seq=#", "seq:#,node:a@", "/beat/a@/#", "id:@,seq:#"], quicklyOneIn: 3), [true, false])
+    @Test(
+        arguments: cases(
+            ["node:a@,seq:#", "node=a@,seq=#", "seq:#,node:a@", "/beat/a@/#", "id:@,seq:#"], quicklyOneIn: 3),
+        [true, false])
     func `asks for a group if names take turns inside a word`(form: String, isEven: Bool) {
         let beats = isEven ? Self.even : Beat.all
         let logs = Self.logs(beats) {

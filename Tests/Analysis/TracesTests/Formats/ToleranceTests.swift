@@ -1,5 +1,5 @@
-import PhiTraces
 import PhiTestSupport
+import PhiTraces
 import Testing
 
 @Suite struct `Each format` {

@@ -42,7 +42,9 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `plans from a recording with its interval, and names the source of each figure`() async throws {
+        @Test(.tags(.slow)) func `plans from a recording with its interval, and names the source of each figure`()
+            async throws
+        {
             try await TestBed.run { bed in
                 let rows = (0..<200).map { "a,\($0),,\($0 * 200_000_100)" }
                 try bed.write((["node,seq,sent_ns,arrival_ns"] + rows).joined(separator: "\n") + "\n", to: "day.csv")

@@ -16,7 +16,10 @@ extension SystemTests {
 
         @Test func `have schedules and runs`() async throws {
             try await TestBed.run(
-                "web/pings", parts: inFull(["runs", "schedules", "zones", "mistakes", "outputs", "configured"], quickly: ["runs", "schedules"]))
+                "web/pings",
+                parts: inFull(
+                    ["runs", "schedules", "zones", "mistakes", "outputs", "configured"], quickly: ["runs", "schedules"])
+            )
         }
 
         @Test(

@@ -45,7 +45,8 @@ import Testing
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
-    @Test(arguments: inFull([false, true], quickly: [false])) func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
+    @Test(arguments: inFull([false, true], quickly: [false]))
+    func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
         throws
     {
         let history = try TwinHistory(seed: 1)
@@ -86,7 +87,9 @@ import Testing
         #expect(history.members[1]?.nodesInIncidents == [["web/n3"]])
     }
 
-    @Test(arguments: inFull([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(losesEtcd: Bool) throws {
+    @Test(arguments: inFull([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(
+        losesEtcd: Bool
+    ) throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
         let sender = try #require(history.members.compactMap { $0?.member }.first { $0.part.standing.isSender })
@@ -253,7 +256,9 @@ import Testing
     }
 
     /// In these histories, the job succeeds again a few seconds after the detectors have voted on its missed run.
-    @Test(.tags(.slow), arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(seed: UInt64) throws {
+    @Test(.tags(.slow), arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(
+        seed: UInt64
+    ) throws {
         let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: false)
         try history.run()
         #expect(history.violations == [])
