@@ -60,12 +60,16 @@ struct GapDistribution: Sendable {
         let fallPerEdge = exp2f(-Self.tailExponent / Float(Histogram.edgesPerOctave))
         for edge in tailEdge..<Histogram.lastEdge { shares[edge + 1] = fallPerEdge * shares[edge] }
 
+        // A fixed threshold needs a fit for each heartbeat. So the next loops are separate, which lets the compiler vectorise them.
+        let shareOfAllOutages = outageShares[0]
+        for edge in 0..<Self.outageEdge { shares[edge] += shareOfAllOutages }
+        for edge in Self.outageEdge...Histogram.lastEdge {
+            let outageShare = outageShares[edge - Self.outageEdge]
+            shares[edge] += outageShare
+        }
         let weightOfPrior = 1 / max(total, min(Float(age), Self.maxAge))
         let prior = Self.latePriorGaps
-        for edge in shares.indices {
-            let outageShare = outageShares[max(0, edge - Self.outageEdge)]
-            shares[edge] = min(1, shares[edge] + outageShare + weightOfPrior * prior[edge])
-        }
+        for edge in shares.indices { shares[edge] = min(1, shares[edge] + weightOfPrior * prior[edge]) }
     }
 
     // MARK: φ
@@ -142,8 +146,9 @@ struct GapDistribution: Sendable {
 
     private func lateness(exceededBy share: Double) -> Double {
         let shares = shares.span
-        var bucket = 0
-        while bucket < shares.count, Double(shares[bucket]) >= min(1, share) { bucket += 1 }
+        // Thresholds lie in the tail, so the search begins there.
+        var bucket = shares.count
+        while bucket > 0, Double(shares[bucket - 1]) < min(1, share) { bucket -= 1 }
         return segment(ofBucket: bucket).lateness(at: min(1, share))
     }
 
