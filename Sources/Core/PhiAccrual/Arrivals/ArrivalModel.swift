@@ -125,6 +125,7 @@ package protocol ArrivalModel: Sendable {
     /// It changes nothing: `mutating` saves a copy of the model.
     mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool
     /// Expected time of the next heartbeat, in nanoseconds after the last arrival.
+    /// Each heartbeat reads it. Unless it is inlined, that copies the model and retains its arrays.
     var expectedGap: Int64? { get }
     /// How long after its place in the sender's schedule the last heartbeat arrived, in nanoseconds; 0 if that is not known.
     var latenessOfLast: Int64 { get }

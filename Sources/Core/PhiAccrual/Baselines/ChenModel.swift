@@ -46,11 +46,11 @@ package struct ChenModel: BaselineModel {
     package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { expected.observe(arrival) }
 
-    package func timeout(until threshold: Void) -> Int64? {
+    @inline(always) package func timeout(until threshold: Void) -> Int64? {
         expected.timeout.map { Int64(saturating: ($0 + alpha).rounded(.up)) }
     }
     package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    @inline(always) package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

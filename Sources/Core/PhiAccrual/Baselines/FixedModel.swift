@@ -33,7 +33,7 @@ package struct FixedModel: BaselineModel {
 
     package func timeout(until threshold: Void) -> Int64? { timeout }
     package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
+    @inline(always) package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
     package var samples: Int { 0 }
 }
 

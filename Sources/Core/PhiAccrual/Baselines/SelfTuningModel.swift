@@ -107,11 +107,11 @@ package struct SelfTuningModel: BaselineModel {
         }
     }
 
-    package func timeout(until threshold: Void) -> Int64? {
+    @inline(always) package func timeout(until threshold: Void) -> Int64? {
         expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
     package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    @inline(always) package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

@@ -74,7 +74,7 @@ package struct NormalModel: BaselineModel {
         deviation = max(1, max(floor * mean, variance.squareRoot()))
     }
 
-    package func timeout(until threshold: Double) -> Int64? {
+    @inline(always) package func timeout(until threshold: Double) -> Int64? {
         mean.map { Int64(saturating: ($0 + threshold * deviation).rounded(.up)) }
     }
 
@@ -82,7 +82,7 @@ package struct NormalModel: BaselineModel {
         mean.map { max(0, -NormalTail.logSurvival((Double(silence) - $0) / deviation) / ln10) }
     }
 
-    package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
+    @inline(always) package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
     package var samples: Int { min(observed, window.count) }
 }
 
