@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension Tag {
-    /// Takes many seconds, and has no quicker form.
+    /// Takes about ten seconds or more, and has no quicker form.
     /// `tools/test` skips such a test; `tools/test --all` runs it. The test's suite needs the trait `slowTestsOnRequest`.
     @Tag package static var slow: Tag
 }

@@ -1,12 +1,11 @@
 """Each way to select nodes, with each command and each part of the configuration that selects."""
 import json
-import os
 import re
 import subprocess
 
 import pytest
 from harness import free_port, until
-from support import BOUND, RawNode
+from support import BOUND, RawNode, cases
 
 NODES = {"web/n1": {"zone": "eu-1"}, "web/n2": {"zone": "us-1"}, "db/n3": {"zone": "eu-2"}, "test/n4": {}}
 # The options, and the numbers of the nodes that they select.
@@ -16,8 +15,6 @@ FORMS = {
     "--label=zone=eu-1": "1", "--label=zone=eu-*": "13", "--label=zone=eu-2,us-1": "23", "--label=zone": "123", "--label=!zone": "4",
     "--label=zone!=eu-1": "234",
 }
-# Each form takes a dozen commands. So only `tools/test --all` tries all forms with all commands.
-FORMS_FOR_ALL_COMMANDS = list(FORMS.items())[::1 if "PHI_ALL_TESTS" in os.environ else 6]
 
 
 def numbers(text):
@@ -57,7 +54,7 @@ class Site:
 
 def test_all_commands_select_alike(bed, monkeypatch):
     site = Site(bed, monkeypatch)
-    for form, selected in FORMS_FOR_ALL_COMMANDS:
+    for form, selected in cases(FORMS.items(), quickly_one_in=6):  # each form takes a dozen commands
         for command in ("status --all", "top --once", "history --availability", "explain"):
             assert numbers(site.phi(f"{command} {form}").stdout) == selected, (command, form)
         assert site.watch(form) == site.watch(f"--members {form}") == selected, form

@@ -8,9 +8,6 @@ import Testing
 
 @Suite struct `A cluster that gossips for long` {
     private static let second: Int64 = 1_000_000_000
-    /// `PHI_GOSSIP_LIVES` asks for more.
-    private static let lives =
-        ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? inFull(20, quickly: 2)
 
     private static func cluster(
         of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400, maxBytes: Int = 20_000
@@ -22,7 +19,8 @@ import Testing
         return try GossipCluster(of: size, configuration, detectors: 0, watching: watching, network: network, seed: 1)
     }
 
-    @Test(arguments: 0..<lives) func `keeps its promises through a random life`(seed: UInt64) throws {
+    @Test(arguments: historySeeds(20, quickly: 2))
+    func `keeps its promises through a random life`(seed: UInt64) throws {
         var life = try GossipLife(seed: seed)
         life.run(steps: 10)
         #expect(life.faults == [])

@@ -6,13 +6,8 @@ import PhiTestSupport
 import Testing
 
 struct `A prober with its detector` {
-    /// `PHI_PROBER_LIVES=2000` runs more.
-    private static let lives =
-        ProcessInfo.processInfo.environment["PHI_PROBER_LIVES"].flatMap(UInt64.init) ?? inFull(32, quickly: 6)
-
-    @Test(arguments: 0..<lives) func `shows each dead target, blames no living one, and invents no recovery`(
-        seed: UInt64
-    ) throws {
+    @Test(arguments: historySeeds(32, quickly: 6))
+    func `shows each dead target, blames no living one, and invents no recovery`(seed: UInt64) throws {
         var life = try ProberLife(seed: seed)
         try life.run(episodes: 14)
         #expect(life.faults == [])
