@@ -60,7 +60,8 @@ struct GapDistribution: Sendable {
         let fallPerEdge = exp2f(-Self.tailExponent / Float(Histogram.edgesPerOctave))
         for edge in tailEdge..<Histogram.lastEdge { shares[edge + 1] = fallPerEdge * shares[edge] }
 
-        // A fixed threshold needs a fit for each heartbeat. So the next loops are separate, which lets the compiler vectorise them.
+        // A fixed threshold needs a fit for each heartbeat, so the fit must be fast. The next three loops are separate, so that the
+        // compiler can vectorise them.
         let shareOfAllOutages = outageShares[0]
         for edge in 0..<Self.outageEdge { shares[edge] += shareOfAllOutages }
         for edge in Self.outageEdge...Histogram.lastEdge {
@@ -146,7 +147,7 @@ struct GapDistribution: Sendable {
 
     private func lateness(exceededBy share: Double) -> Double {
         let shares = shares.span
-        // Thresholds lie in the tail, so the search begins there.
+        // Shares never rise, so the search may begin at either end. Thresholds usually lie in the tail.
         var bucket = shares.count
         while bucket > 0, Double(shares[bucket - 1]) < min(1, share) { bucket -= 1 }
         return segment(ofBucket: bucket).lateness(at: min(1, share))

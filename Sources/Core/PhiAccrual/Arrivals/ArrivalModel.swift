@@ -125,7 +125,8 @@ package protocol ArrivalModel: Sendable {
     /// It changes nothing: `mutating` saves a copy of the model.
     mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool
     /// Expected time of the next heartbeat, in nanoseconds after the last arrival.
-    /// Each heartbeat reads it. Unless it is inlined, that copies the model and retains its arrays.
+    /// The detector reads this for each heartbeat. A call that is not inlined copies the model, so mark it `@inline(always)` where
+    /// `tools/bench` shows a gain.
     var expectedGap: Int64? { get }
     /// How long after its place in the sender's schedule the last heartbeat arrived, in nanoseconds; 0 if that is not known.
     var latenessOfLast: Int64 { get }
