@@ -91,6 +91,12 @@ class Runner(unittest.TestCase):
         output = self.output(0, ["ATests.S/a/A.swift:1:1", "BTests.S/b/A.swift:1:1"], "--computing", "1")
         self.assertLess(self.log(output).index("passed: ATests"), self.log(output).index("started: BTests"))
 
+    def test_the_tests_that_compile_end_before_all_others_start(self):
+        self.assertTrue((HERE.parent / "Base/ZeroMQTests/OwnershipTests.swift").exists(), "update COMPILING_TESTS in tools/test")
+        log = self.log(self.output(0, ["ZeroMQTests.S/a/A.swift:1:1", "ZeroMQTests.S/b/OwnershipTests.swift:1:1", unit("c")]))
+        early, _, late = log.partition("passed: ZeroMQTests/OwnershipTests.swift")
+        self.assertEqual((early.count("started: "), late.count("started: ")), (2, 2), log)
+
     def test_a_test_that_does_not_pass_exactly_once_fails_the_run(self):
         for name, finding in [("fails", "1 is not 2"), ("vanishes", "ran 0 times"), ("repeats", "ran 2 times"), ("crashes", "began, and did not end")]:
             self.assertIn(f"{unit(name)}\n    {finding}", self.output(1, [unit(name)]).partition("Failures:")[2])
