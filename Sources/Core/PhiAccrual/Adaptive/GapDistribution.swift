@@ -60,8 +60,10 @@ struct GapDistribution: Sendable {
         let fallPerEdge = exp2f(-Self.tailExponent / Float(Histogram.edgesPerOctave))
         for edge in tailEdge..<Histogram.lastEdge { shares[edge + 1] = fallPerEdge * shares[edge] }
 
-        // A fixed threshold needs a fit for each heartbeat, so the fit must be fast. The next three loops are separate, so that the
-        // compiler can vectorise them.
+        // Add the outages, and then the prior. Every outage ends later than all edges before `outageEdge`.
+        //
+        // A fixed threshold needs a fit for each heartbeat, so the fit must be fast. The three loops are separate, so that the
+        // compiler can vectorise them. Each share of outages is first read into a constant, which spares a copy of the array.
         let shareOfAllOutages = outageShares[0]
         for edge in 0..<Self.outageEdge { shares[edge] += shareOfAllOutages }
         for edge in Self.outageEdge...Histogram.lastEdge {
