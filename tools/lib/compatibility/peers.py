@@ -7,7 +7,7 @@ import json
 import shlex
 import struct
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import zmq
@@ -31,11 +31,11 @@ def connect(stage: Stage, kind: int, endpoint: str) -> "zmq.Socket[bytes]":
 class StagedDetector(Detector):
     """The stage notes what it answers. The same `name` gives the same sockets."""
 
-    def __init__(self, stage: Stage, command: str, name: str = "detector", serves: bool = False) -> None:
+    def __init__(self, stage: Stage, command: str, name: str = "detector", serves: bool = False, launcher: Sequence[object] = ()) -> None:
         self.stage = stage
         subcommand, *options = shlex.split(command)
         endpoints = {"http": "127.0.0.1:*"} if serves else {}
-        super().__init__(stage.workspace, *options, "--log=json", command=subcommand, name=name, endpoints=endpoints)
+        super().__init__(stage.workspace, *options, "--log=json", command=subcommand, name=name, launcher=launcher, endpoints=endpoints)
         self.heartbeats = self.endpoints["heartbeats"]
         self.events = self.endpoints["events"]
         self.control = self.endpoints["control"]

@@ -117,7 +117,40 @@ def requests(stage: Stage) -> None:
         until("a part of the backup", lambda: "size" in detector.see("backup", **copy))
     if stage.build.since("0.6.0"):
         stage.see("request what-if with a warning", {"warnings": detector.ask("what-if", policy="phi=12", group="lab")["warnings"]})
+    if stage.build.since("0.7.0"):
+        thresholds(stage, detector)
+        forget_sender(detector, "of a node that sends", node="eager/up")
+        forget_sender(detector, "of a selection that sends", group="eager")
     changes(stage, detector)
+
+
+def thresholds(stage: Stage, detector: StagedDetector) -> None:
+    """A threshold replaces only the rule of a policy. The model decides the timeouts, so only their keys are promised."""
+    teach(detector, 30, Node("tuned/up", detector))
+    options = f"--group tuned {detector.asking}"
+
+    def note_policies(change: str) -> None:
+        for level in detector.ask("tune", node="tuned/up")["levels"]:
+            stage.facts[f"phi tune {change}", f"policy of {level['name']}"] = level["policy"]
+
+    stage.see_command("tune --what-if --threshold 4", options)
+    for change in ("--threshold 4", "--threshold evict=6", "--threshold auto", "--unset"):
+        stage.see_command(f"tune {change}", options)
+        note_policies(change)
+    detector.see("tune", "with a threshold", level="suspect", policy="threshold=4", group="tuned")
+    detector.ask("tune", level="suspect", unset=True, group="tuned")
+    detector.ask("forget", node="tuned/up")
+
+
+def forget_sender(detector: StagedDetector, variant: str, **target: str) -> None:
+    """Forgets a node that still sends. On a busy machine, its next heartbeat may already be missing, so the step is repeated."""
+    node = Node("eager/up", detector)
+
+    def forget() -> Any:
+        teach(detector, 5, node)
+        node.send()
+        return detector.ask("forget", **target).get("sending")
+    detector.stage.see(f"request forget {variant}", {"sending": until("a forgotten node that still sends", forget)})
 
 
 def changes(stage: Stage, detector: StagedDetector) -> None:

@@ -43,6 +43,27 @@ def analyses(stage: Stage) -> None:
         report = json.loads(stage.run("replay --json death.csv --policy phi=12,within=20s"))
         stage.see("phi replay with a death --json", {key: report[key] for key in ("deaths", "warnings")})
         stage.facts["phi replay --deadlines -", "columns"] = stage.run("replay death.csv --deadlines -").splitlines()[0]
+    if stage.build.since("0.7.0"):
+        stage.see_command("replay", "death.csv --threshold 4", "replay with a threshold")
+        logs(stage)
+
+
+def logs(stage: Stage) -> None:
+    """A log in which two nodes send 200 heartbeats each, among other messages."""
+    lines = []
+    for second in range(200):
+        time = f"2026-01-05T10:{second // 60:02}:{second % 60:02}Z"
+        lines += [f"{time} INFO heartbeat from {node}\n" for node in ("web-1", "web-2")]
+        if second in (3, 10, 11, 47, 120, 122, 180):
+            lines.append(f"{time} INFO cache was flushed\n")
+    (stage.folder / "app.log").write_text("".join(lines))
+    selections = {
+        "replay of a log": "", "replay of a log with a pattern": "--pattern 'heartbeat from (web-1)'",
+        "replay of every line of a log": "--pattern ."}
+    for name, options in selections.items():
+        report = json.loads(stage.run(f"replay --json app.log {options}"))
+        stage.see(f"phi {name} --json", {"inputs": report["inputs"]})
+        stage.facts[f"phi {name}", "rows used"] = str(report["inputs"][0]["rows_used"])
 
 
 def comparisons(stage: Stage) -> None:

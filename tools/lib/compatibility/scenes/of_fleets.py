@@ -5,7 +5,7 @@ from harness import until
 
 from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, see_event, teach
 from ..stage import Stage
-from ..web import see_route
+from ..web import next_message, note_route, see_labels, see_route
 
 SELECTIONS = (
     "--group web,db", "--group web --group db", "--group 'prod-*'", "--group '!web'", "web/web-1", "web-1", "--node 'web-?'",
@@ -47,8 +47,31 @@ def members(stage: Stage) -> None:
     detector.ask("forget", node="lab/forgotten")
     for reason in ("suspected", "left", "restarted", "forgotten"):
         see_line(kind="lost", reason=reason)
+    if stage.build.since("0.7.0"):
+        streamed_members(stage, detector)
     detector.program.stop()
     see_line(kind="stale")
+
+
+def streamed_members(stage: Stage, detector: StagedDetector) -> None:
+    """The same changes as server-sent events."""
+    node = Node("web/streamed", detector, labels=b'{"app.tier":"front"}')
+    teach(detector, 10, node)
+    see_labels(detector, "streamed")
+    path = "/api/v1/events?view=members&group=web&node=web/*&label=app.tier&level=suspect"
+    with detector.http(path) as response:
+        note_route(detector, f"GET {path}", response)
+
+        def see_change(kind: str) -> None:
+            change = next_message(response, kind)
+            stage.see(f"server-sent members, {kind}", change)
+
+        see_change("joined")
+        see_change("live")
+        node.send(labels=b'{"app.tier":"back"}')
+        see_change("updated")
+        node.send(LONG | GOODBYE, labels=b'{"app.tier":"back"}')
+        see_change("lost")
 
 
 def selections(stage: Stage) -> None:

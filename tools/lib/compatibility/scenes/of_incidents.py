@@ -1,11 +1,15 @@
 """The scripts that make a detector show its incidents and send them, under the rules of `of_detector.py`."""
 import json
+import shlex
+from functools import partial
+from typing import Any
+from urllib.parse import urlsplit
 
 from harness import until
 
 from ..peers import FAILURE, LONG, Node, StagedDetector, see_event, teach
 from ..receivers import KINDS, Receivers
-from ..stage import Stage
+from ..stage import PATIENCE, Stage
 from ..web import see_metrics, see_route
 from .of_detector import levels, see_variables
 
@@ -43,6 +47,18 @@ def incidents(stage: Stage) -> None:
         stage.see_command("history --availability", detector.asking)
         stays.send(LONG | FAILURE, labels=b'{"zone":"b"}')
         see_event(stage, detector.logged(code="relabelled"))
+    if stage.build.since("0.7.0"):
+        probed_target(stage, detector)
+
+
+def probed_target(stage: Stage, detector: StagedDetector) -> None:
+    """The target answers each probe with an error, because the receivers accept only POST."""
+    probe = {"httpGet": {"path": "/healthz", "port": urlsplit(Receivers(stage).url).port}, "periodSeconds": 0.2, "timeoutSeconds": PATIENCE}
+    (stage.folder / "probes.yaml").write_text(json.dumps({"targets": [{"group": "probed", "node": "server", "livenessProbe": probe}]}))
+    stage.start(f"probe --file probes.yaml --to {detector.heartbeats}")
+    detector.logged(node="server", to="suspected")
+    answer = detector.ask("explain", node="probed/server")
+    stage.see("request explain of a probed node", {key: answer[key] for key in ("target", "failure")})
 
 
 def messages(stage: Stage) -> None:
@@ -77,6 +93,42 @@ def messages(stage: Stage) -> None:
     stage.see("input of exec", json.loads((stage.folder / "input").read_text()))
     see_variables(stage, "the receiver exec", (stage.folder / "variables").read_text())
     see_requests(stage, receivers)
+
+
+def reminders(stage: Stage) -> None:
+    """Receivers from the command lines of a detector and of a subscriber, and their reminders about a node that stays down."""
+    receivers = Receivers(stage)
+    (stage.folder / "address").write_text(f"{receivers.url}/ntfy")
+    (stage.folder / "address").chmod(0o600)
+    webhook = {**receivers.item("webhook"), "repeat": "1s", "timezone": "Asia/Tokyo"}
+    keep_first = "[ $PHI_INCIDENT_TYPE != incident.reminder ] || [ -e input ] || { cat >input.new; env >variables; mv input.new input; }"
+    command = {"exec": keep_first, "repeat": "1s"}
+    items = [f"slack={receivers.url}/slack", "ntfy=file:address", json.dumps(webhook), json.dumps(command)]
+    options = " ".join(f"--notify {shlex.quote(item)}" for item in items)
+    (stage.folder / "phi.yaml").write_text("incidents: {after: 0s}\n")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off {options}", serves=True)
+    watchers = Receivers(stage)
+    stage.start(f"watch --notify webhook={watchers.url}/webhook {detector.watching}", PHI_INCIDENTS="{after: 0s}")
+    node = Node("lab/failed", detector)
+    teach(detector, 10, node)
+    node.send(LONG | FAILURE)
+
+    def wait_for(senders: Receivers, kind: str) -> Any:
+        return until(f"the message {kind}", lambda: next((
+            event for event in senders.bodies("webhook") if event["type"] == kind and event["data"]["kind"] == "node"), None))
+
+    stage.see("reminder to webhook", wait_for(receivers, "incident.reminder"))
+    stage.see("message of phi watch --notify webhook=URL", wait_for(watchers, "incident.opened"))
+    for kind in ("slack", "ntfy"):
+        until(f"a message to {kind}", partial(receivers.bodies, kind))
+        stage.facts["--notify", kind] = "sent"
+    until("a reminder to the command", (stage.folder / "input").exists)
+    stage.see("reminder to exec", json.loads((stage.folder / "input").read_text()))
+    see_variables(stage, "reminder to exec", (stage.folder / "variables").read_text())
+    stage.see("request status with a local page", {"receivers": detector.ask("status")["receivers"]})
+    (stage.folder / "phi.yaml").write_text("incidents: {after: 1s}\n")
+    advice = until("the advice to reload", lambda: detector.ask("status").get("advice"))
+    stage.see("request status with a changed file", {"advice": advice})
 
 
 def see_requests(stage: Stage, receivers: Receivers) -> None:

@@ -92,6 +92,9 @@ def cluster(stage: Stage) -> None:
     until("the variables of a leader's job", (stage.folder / "variables").exists)
     job.stop()
     see_variables(stage, "phi lead --exec", (stage.folder / "variables").read_text())
+    if stage.build.since("0.7.0"):
+        detector.program.stop()
+        stage.see("etcd stopped/one", json.loads(etcd.values()["/phi/shop/stopped/one"]))
 
 
 def quorum(stage: Stage) -> None:

@@ -193,3 +193,32 @@ def statuses(stage: Stage) -> None:
     (stage.folder / "backup").write_bytes(content)
     stage.see_status("restore of a damaged backup", "restore backup --state damaged")
     stage.facts["exit status", "phi detect after SIGTERM"] = str(detector.program.stop())
+    if stage.build.since("0.7.0"):
+        lost_state(stage)
+        unwritable_state(stage)
+
+
+def lost_state(stage: Stage) -> None:
+    """A detector starts again with a ruined database. It reports the loss until its operator deletes the file `lost`."""
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state ruined", "ruined")
+    teach(detector, 10, Node("lab/up", detector))
+    detector.program.stop()
+    (stage.folder / "ruined/phi.sqlite").write_bytes(b"no database" * 1000)
+    detector.start()
+    see_incident(detector, "lost-state")
+    see_problem(detector, "store")
+    status = f"status {detector.asking}"
+    stage.see_status("status after a loss of state", status)
+    (stage.folder / "ruined/lost").unlink()
+    until("status 0 without the file", lambda: stage.see_status("status after the file lost was deleted", status) == 0)
+
+
+def unwritable_state(stage: Stage) -> None:
+    """A limit on the size of files stands in for a full disk. The detector applies each change, and says that it is not stored."""
+    limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 1; exec "$0" "$@"', stage.build.phi]
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state full", "limited", launcher=limited)
+    teach(detector, 10, Node("lab/up", detector))
+    until("the loss of the state store", lambda: detector.ask("status")["state_store"].get("lost"))
+    for command in ("tune after=90m --node", "pause --for 1h", "resume", "forget"):
+        answer = json.loads(stage.run(f"{command} lab/up --json {detector.asking}"))
+        stage.facts[f"phi {command.split()[0]} without a state store --json", "persisted"] = json.dumps(answer["persisted"])

@@ -54,7 +54,8 @@ def share(stage: Stage, etcd: Etcd, receivers: Receivers, pause_seconds: int) ->
 
 def sharing(stage: Stage) -> None:
     etcd = Etcd(stage)
-    detector = share(stage, etcd, Receivers(stage), pause_seconds=3600)
+    receivers = Receivers(stage)
+    detector = share(stage, etcd, receivers, pause_seconds=3600)
     for start in RECORDS:
         stage.facts["keys in etcd", start] = "written"
         if start not in STORED_LAYOUTS:
@@ -83,3 +84,7 @@ def sharing(stage: Stage) -> None:
         etcd.program.kill()
         stale = until("stale members", lambda: detector.ask("members").get("stale"))
         stage.see("request members without etcd", {"stale": stale})
+    if stage.build.since("0.7.0"):
+        alerts = until("the alert about etcd", lambda: [
+            event["payload"] for event in receivers.bodies("pagerduty") if event.get("payload", {}).get("source") == "etcd"])
+        stage.facts["message to pagerduty", "alert about etcd"] = f"{alerts[0]['severity']} {alerts[0]['class']}"
