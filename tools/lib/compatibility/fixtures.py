@@ -28,6 +28,8 @@ from .upgrades import (
     stored_cluster,
     stored_groups,
     stored_jobs,
+    stored_nodes,
+    stored_reminders,
 )
 from .web import ping
 
@@ -307,6 +309,20 @@ def shared_pings(stage: Stage, target: Path) -> None:
     pack(stage.folder / "backup", target.with_name("cluster-backup"))
 
 
+def nodes(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_nodes.run_nodes(stage)
+    for name in ("state", "recording"):
+        pack(stage.folder / name, target / name)
+
+
+def reminders(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_reminders.remind(stage)
+    for name in ("state", "requests"):
+        pack(stage.folder / name, target / name)
+
+
 def members(stage: Stage, target: Path) -> None:
     """The addresses that a gossip agent has saved of another one."""
     # A later run calls the saved address. No other test listens on that host.
@@ -350,6 +366,7 @@ MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "backup": ("0.4.0", state), "alerts-backup": ("0.4.0", alerts), "jobs": ("0.4.0", jobs),
     "invitations": ("0.5.0", invited), "shared-records": ("0.5.0", shared_records),
     "groups": ("0.6.0", groups), "access": ("0.6.0", access), "shared-pings": ("0.6.0", shared_pings),
+    "nodes": ("0.7.0", nodes), "reminders": ("0.7.0", reminders),
 }
 
 

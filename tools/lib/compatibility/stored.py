@@ -24,6 +24,8 @@ from .upgrades import (
     stored_cluster,
     stored_groups,
     stored_jobs,
+    stored_nodes,
+    stored_reminders,
 )
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
@@ -340,6 +342,17 @@ def cluster_backup(stage: Stage, file: Path) -> dict[str, object]:
     return stored_cluster.find_cluster(stage, {}, stored_cluster.LAST_IN_ETCD)
 
 
+def nodes_without_events(stage: Stage, folder: Path) -> dict[str, object]:
+    """The folder keeps the file `origin`, so the detector notices the copy, and begins a new event log."""
+    unpack(folder, stage.folder)
+    return stored_nodes.find_nodes(stage) | {"replay": replayed(stage, "recording")["replay"]}
+
+
+def reminders(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    return stored_reminders.continue_reminders(stage, json.loads(unpacked(folder / "requests")))
+
+
 def members(stage: Stage, folder: Path) -> dict[str, object]:
     """The agent reads the file, and misses the other agent of which it has saved the address."""
     unpack(folder, stage.folder / "state")
@@ -356,6 +369,7 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "invitations": invited, "shared-records": shared_records, "cluster-member": cluster_member,
     "groups": groups, "access": access, "access-backup": access_backup,
     "shared-pings": shared_pings, "waiting-pings": waiting_pings, "cluster-backup": cluster_backup,
+    "nodes": nodes_without_events, "reminders": reminders,
 }
 
 
