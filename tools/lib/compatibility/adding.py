@@ -21,11 +21,22 @@ from . import (
 from .build import Build
 from .facts import Facts
 from .release import Release
-from .scripts import SCENES, Script, play, side_by_side
+from .scripts import SCENES, SLOW, Script, play, side_by_side
 from .web import METRICS, ROUTES
 
 # A fact is a promise only if each of these runs shows it.
 RUNS = 3
+# Patterns for `SECTION: THING` of the keys that are no promise, even if all runs have them.
+UNPROMISED = (
+    # The model decides whether a policy would have made mistakes.
+    r".*: \.after\.most_mistakes\[\].*",
+    # The model decides whether a minimum applies, unless a low threshold meets the minimum of an hour.
+    r"(?!phi tune --threshold 4 ).*: .*\.at_minimum",
+    # A job that follows its own rule needs no threshold, although its later levels show one.
+    r".*job.*: .*\.(effective|min|max)_phi",
+    # The members are stale only during the first seconds of a detector.
+    r"request members with \w+: \.stale",
+)
 
 
 def repeated(build: Build, script: Script) -> list[Facts]:
@@ -56,7 +67,9 @@ def write(build: Build, release: Release) -> list[str]:
     fixtures.make(build, release.fixtures)
     configuration.collect(build, release.folder / "configuration")
     program, unused = swift_api.promised(swift_api.Modules.of(build))
-    scenes = [scene for scene, since in SCENES.items() if build.since(since)]
+    offered = [scene for scene, since in SCENES.items() if build.since(since)]
+    too_slow = [scene for scene in offered if scene.__name__ in SLOW and not build.is_optimised]
+    scenes = [scene for scene in offered if scene not in too_slow]
     shown = dict(zip(scenes, map(shapes.common, side_by_side(partial(repeated, build, scene) for scene in scenes)), strict=True))
     opened = side_by_side(partial(repeated, build, partial(stored.observe, fixture=fixture)) for fixture in stored.present_in(release.fixtures))
     seen = {key: value for scene in shown.values() for key, value in scene.items()}
@@ -69,7 +82,7 @@ def write(build: Build, release: Release) -> list[str]:
         "stored": without_adaptive_times({key: value for runs in opened for key, value in facts.common(runs).items()}),
         "swift": release.without_exceptions(program),
         "words": {key: value for key, value in words.promised(build).items() if key[1] not in seen_words},
-        **{f"scene-{scene.__name__}": shown[scene] for scene in scenes}}
+        **{f"scene-{scene.__name__}": without_unpromised(shown[scene]) for scene in scenes}}
     for thing, value in snapshots["configuration"].items():
         if value.startswith("refused"):
             raise Failure(f"the release does not accept its own {thing}: {value}")
@@ -77,7 +90,16 @@ def write(build: Build, release: Release) -> list[str]:
         release.snapshot(name).parent.mkdir(exist_ok=True)
         facts.write(release.snapshot(name), snapshot)
     release.seal()
-    return [*unseen(build, seen, snapshots["commands"]), *[f"{len(unused)} Swift declarations: {', '.join(unused[:20])}"] * bool(unused)]
+    gaps = list(unseen(build, seen, snapshots["commands"]))
+    gaps += [f"the part {scene.__name__}, which needs an optimised program" for scene in too_slow]
+    if unused:
+        gaps.append(f"{len(unused)} Swift declarations: {', '.join(unused[:20])}")
+    return gaps
+
+
+def without_unpromised(found: Facts) -> Facts:
+    unpromised = re.compile("|".join(UNPROMISED))
+    return {key: value for key, value in found.items() if not unpromised.fullmatch(": ".join(key))}
 
 
 def without_adaptive_times(found: Facts) -> Facts:

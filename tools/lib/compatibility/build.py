@@ -28,6 +28,11 @@ class Build:
         """It has the modules of all libraries. An optimised build has only those that the programs use."""
         return self.source / ".build/debug"
 
+    @property
+    def is_optimised(self) -> bool:
+        """Any program outside the debug folder counts as optimised."""
+        return self.phi.resolve().parent != self.debug_folder.resolve()
+
     @cached_property
     def version(self) -> str:
         return subprocess.check_output([self.phi, "--version"], text=True, env=ENVIRONMENT).strip()
