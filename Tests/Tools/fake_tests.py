@@ -58,6 +58,8 @@ for test in [] if "--list-tests" in arguments else tests:
         os._exit(4)
     if name == "fails":
         event("issueRecorded", test, "1 is not 2", issue={"isKnown": False})
+    if name == "loses":
+        event("issueRecorded", test, "A timeout is too long.", issue={"isKnown": True})
     print(f"{name} ends", flush=True)
     for _ in range(2 if name == "repeats" else 1):
         event("testEnded", test)

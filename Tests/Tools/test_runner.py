@@ -101,6 +101,11 @@ class Runner(unittest.TestCase):
         for name, finding in [("fails", "1 is not 2"), ("vanishes", "ran 0 times"), ("repeats", "ran 2 times"), ("crashes", "began, and did not end")]:
             self.assertIn(f"{unit(name)}\n    {finding}", self.output(1, [unit(name)]).partition("Failures:")[2])
 
+    def test_a_known_issue_passes_and_stays_visible(self):
+        output = self.output(0, [unit("loses")])
+        self.assertIn("1 known issues", output)
+        self.assertIn("A timeout is too long.", self.log(output))
+
     def test_a_job_that_hangs_is_ended_and_named(self):
         self.assertIn("FAILED at its time limit: UnitTests", self.output(1, [unit("hangs")], "--limit", "1"))
 

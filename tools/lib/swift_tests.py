@@ -26,6 +26,7 @@ class Report:
     failed: int = 0  # a test counts once, however many failures it has
     durations: list[tuple[float, str]] = field(default_factory=list)  # s, name
     skipped: Counter[str] = field(default_factory=Counter)  # by reason
+    known_issues: set[tuple[str, str]] = field(default_factory=set)  # test, comment
     failures: list[str] = field(default_factory=list)
 
 
@@ -76,6 +77,9 @@ def read(stream: Path, expected: Sequence[Test], report: Report) -> None:
         test, text = event.get("testID", "outside a test"), "\n".join(message["text"] for message in event["messages"])
         if event["kind"] == "issueRecorded" and not event["issue"]["isKnown"]:
             failures.append((test, text))
+        elif event["kind"] == "issueRecorded":
+            comments = [message["text"] for message in event["messages"] if message.get("symbol") == "details"]
+            report.known_issues.add((names.get(test, test), comments[-1] if comments else text))
         elif test not in names:
             continue
         elif event["kind"] == "testStarted":
