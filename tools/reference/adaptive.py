@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 EDGES = [-(2 ** -8.25)] + [2 ** ((k - 34) / 4) for k in range(1, 63)]
 MINIMUM, MAXIMUM, PRICE = 3.2, 15, 15_000
+STALL_MEMORY = 100 * 86_400
 
 
 def alike(one: float, other: float, factor: float) -> bool:
@@ -79,19 +80,19 @@ class Stall:
     length: float = 0
     distance: float = 0
     age: float = 0
-    votes: int = 0
+    count: int = 0
 
     @property
     def time_left(self) -> float:
-        return (4 * self.distance if self.votes >= 2 else 0) - self.age
+        return min(max(3 * self.distance, 10 * self.length), STALL_MEMORY) - self.age
+
+    @property
+    def is_expected(self) -> bool:
+        return self.count >= 5 and self.age < min(3 * self.distance, STALL_MEMORY)
 
     def recur(self, gap: float) -> None:
-        if alike(self.age, self.distance, 2):
-            self.votes += 2 if alike(self.age, self.distance, 1.1) else 1
-            self.distance = (self.distance + self.age) / 2
-        else:
-            self.votes = 0
-            self.distance = self.age
+        self.count = 2 if self.age >= 8 * self.distance else self.count + 1
+        self.distance = max(self.age, 0.95 * self.distance)
         self.length = max(gap, 0.98 * self.length)
         self.age = 0
 
@@ -132,7 +133,9 @@ class Model:
 
     @property
     def maximum(self) -> float:
-        return max(MAXIMUM * (self.pace.announced or self.pace.interval), 3, self.pace.cover)
+        frequent = [stall for stall in self.stalls if stall.is_expected and max(stall.age, stall.distance) < 58 * 60]
+        lifts = [] if self.pace.announced else [1.25 * stall.length for stall in frequent]
+        return max(MAXIMUM * (self.pace.announced or self.pace.interval), 3, self.pace.cover, *lifts)
 
     def choose(self) -> float:
         shares, outages = self.shares()
@@ -154,11 +157,19 @@ class Model:
     @property
     def timeout(self) -> float:
         pace = self.pace
-        floors = [1.25 * stall.length for stall in self.stalls if stall.time_left > 0 and stall.length < 1.1 * self.maximum]
+        floors = [1.25 * stall.length for stall in self.stalls if stall.is_expected and stall.length < 1.1 * self.maximum]
         if pace.announced and pace.cover > MAXIMUM * max(pace.interval, pace.announced):
             floors.append(pace.cover)
         minimum = MINIMUM * max(pace.interval, pace.announced)
         return min(max(pace.interval + self.threshold * pace.scale, minimum, *floors), self.maximum)
+
+    def count_stall(self, gap: float) -> None:
+        new = Stall(gap, count=1)
+        weakest = min((0, 1), key=lambda index: self.stalls[index].time_left)
+        if known := [stall for stall in self.stalls if alike(gap, stall.length, 1.5) and stall.age < STALL_MEMORY]:
+            known[0].recur(gap)
+        elif new.time_left >= self.stalls[weakest].time_left:
+            self.stalls[weakest] = new
 
     def observe(self, gap: float, rise: int) -> None:
         pace = self.pace
@@ -172,12 +183,10 @@ class Model:
 
         for stall in self.stalls:
             stall.age += gap
-        if is_long and (known := [stall for stall in self.stalls if alike(gap, stall.length, 1.35)]):
-            known[0].recur(gap)
-        elif is_long:
-            self.stalls[min((0, 1), key=lambda index: self.stalls[index].time_left)] = Stall(gap)
+        if is_long and not pace.was_long:
+            self.count_stall(gap)
 
-        pace.observe(gap, rise, any(stall.votes >= 2 and stall.age == 0 and stall.length > stall.distance / 2 for stall in self.stalls))
+        pace.observe(gap, rise, any(stall.count >= 3 and stall.age == 0 and stall.length > stall.distance / 2 for stall in self.stalls))
         self.period.append(gap)
         if len(self.period) >= 144 and sum(self.period) >= 29 * 60:
             pace.peak = min(pace.peak, max(self.period))
@@ -197,11 +206,12 @@ def main() -> None:
 
     lives = {
         "lossy": (1, [1 + int(draw.expovariate(1.5)) + draw.uniform(-0.1, 0.1) for _ in range(1600)]),
-        "stalls": (1, [gap for length in (9, 9, 40, 9, 9, 9) for gap in steps(1, length) + steps(50, 1)]),
+        "stalls": (1, [gap for length in (9, 9, 40, 9, 9, 9, 9) for gap in steps(1, length) + steps(50, 1)]),
         "batches": (1, [gap for size in (20, 30, 22, 40, 25, 20) for gap in steps(1, size) + steps(size - 1, 0.002)]
                     + [86_400, 20] + [0.002] * 19 + steps(100, 1)),
         "worker": (0, [gap * (30 if draw.random() < 0.1 else 1) for gap in steps(300, 1, 0.2)]),
         "bursts": (0, [gap for _ in range(12) for gap in steps(1, 2000, 0.6) + steps(9, 1)]),
+        "phases": (0, [gap for _ in range(7) for gap in steps(150, 1) + steps(4, 30)]),
         "changes": (0, steps(40, 3000, 0.5) + steps(320, 20, 0.5) + steps(100, 2)),
     }
     print("life,announced_ms,gap_ms,step,phi,timeout_seconds")

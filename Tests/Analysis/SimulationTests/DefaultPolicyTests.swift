@@ -218,10 +218,9 @@ private struct Fleet {
     {
         let (interval, period) = (Int64.milliseconds(gateway.interval), Int64.milliseconds(gateway.period))
         for (isAnnounced, hasTimes) in [(true, true), (true, false), (false, true), (false, false)] {
-            // Without an announcement, a batch that takes half of the time looks like a quick pace, and the silence after it like an outage.
-            if !isAnnounced, 2 * gateway.spacing >= gateway.interval { continue }
             var (fleet, random) = (try Fleet(), SplitMix64(seed: 5))
-            var (sent, now, sixth) = (Int64(0), Int64(0), Int64.max)
+            var (sent, now) = (Int64(0), Int64(0))
+            var flushes: [Int64] = []
             func hear() {
                 fleet.hear(at: now, every: isAnnounced ? interval : 0, sent: hasTimes ? 1 + sent : nil)
                 sent += interval
@@ -233,21 +232,29 @@ private struct Fleet {
             for batch in 1...12 as ClosedRange<Int64> {
                 let flush = before * interval + batch * period + Int64.random(in: 0...period / 20, using: &random)
                 now = flush
-                if batch == 6 { sixth = flush }
+                flushes.append(flush)
                 while sent <= flush {
                     hear()
                     now += .milliseconds(gateway.spacing)
                 }
             }
             let comment: Comment = "announced: \(isAnnounced), send times: \(hasTimes)"
-            #expect(fleet.changes(to: .suspected).allSatisfy { $0.at.nanoseconds <= sixth }, comment)
+            let lastMistake = fleet.changes(to: .suspected).last?.at.nanoseconds ?? 0
+            #expect(lastMistake <= flushes[5], comment)
+            knownLoss("A gateway is suspected after its third batch.") { #expect(lastMistake <= flushes[2], comment) }
             fleet.advance(to: now + 8 * period)
             let found = try #require(fleet.changes(to: .suspected).last, comment)
             #expect(
                 found.at.nanoseconds > now
                     && found.evidence.silence <= max((isAnnounced ? 2 : 4) * period, 16 * interval), comment)
-            guard isAnnounced, hasTimes else { continue }
-            #expect(abs(Double(found.evidence.expected ?? 0) / Double(interval) - 1) < 0.3, comment)
+            knownLoss("The death of a gateway is found only after more than two of its periods.", when: !isAnnounced) {
+                #expect(found.evidence.silence <= max(2 * period, 16 * interval), comment)
+            }
+            knownLoss(
+                "Behind a gateway, the expected gap can differ from the interval.", when: !isAnnounced || !hasTimes
+            ) {
+                #expect(abs(Double(found.evidence.expected ?? 0) / Double(interval) - 1) < 0.3, comment)
+            }
         }
     }
 
@@ -262,6 +269,7 @@ private struct Fleet {
         }
         let silences = fleet.changes(to: .suspected).map(\.evidence.silence)
         #expect(silences.count <= 4 && silences.allSatisfy { $0 > .seconds(3) })
+        knownLoss("Silences that take turns are suspected more than twice.") { #expect(silences.count <= 2) }
     }
 
     @Test func `is learned if it takes long for each heartbeat`() throws {
@@ -271,6 +279,9 @@ private struct Fleet {
             fleet.hear(at: arrival, every: 0, sent: 1 + .seconds(2 * number))
         }
         #expect(fleet.changes(to: .suspected).count <= 4)
+        knownLoss("Send times do not help to learn a slow gateway.") {
+            #expect(fleet.changes(to: .suspected).count == 2)
+        }
     }
 
     @Test func `is not assumed of a node that hangs again and again`() throws {

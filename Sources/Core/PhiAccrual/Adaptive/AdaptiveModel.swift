@@ -8,7 +8,7 @@ import PhiBinaryCoding
 ///
 /// 1. `Pace` has the interval and the longest recent gap. They say when the next heartbeat is due, and in which unit it is late.
 /// 2. `LatenessHistogram` counts how late the heartbeats were in that unit. `GapDistribution` is fitted to it, and gives φ.
-/// 3. `RegularStalls` has the long gaps that are too rare for the histogram, but certain to come again.
+/// 3. `RegularStalls` has the long gaps that are too rare for the histogram, but have come so often that they are expected.
 ///
 /// `AdaptiveLevel` chooses a threshold on the distribution, and `TimeoutBounds` keeps the timeout within the policy and the `Contract`.
 /// `docs/internals/arithmetic.md` has the main formulas, and `tools/reference/adaptive.py` is a short second implementation.
@@ -55,16 +55,17 @@ package struct AdaptiveModel: ArrivalModel {
 
     private mutating func learn(_ arrival: Arrival, in group: inout GroupLateness) {
         let isLong = pace.isLong(arrival.length)
+        // Long gaps in a row count once. They are one event, such as a change of pace.
+        let beginsLongGaps = isLong && !pace.wasLastGapLong
         let bucket = LatenessHistogram.bucket(of: pace.lateness(of: arrival.length))
         if !isLong {
             histogram.countGap(inBucket: bucket)
             group.countGap(inBucket: bucket)
-        } else if !pace.wasLastGapLong {
-            // Long gaps in a row count once. They are one event, such as a change of pace.
+        } else if beginsLongGaps {
             histogram.countGap(inBucket: bucket)
             group.countLongGap(inBucket: bucket, lastOfNode: &lastLongGap)
         }
-        stalls.observe(arrival, isLong: isLong && !contract.fallsShort)
+        stalls.observe(arrival, isStall: beginsLongGaps && !contract.fallsShort)
         pace.observe(arrival, announced: contract.announced, isForeseen: stalls.wasLastGapForeseen)
         if let period = contract.continuePeriod(with: arrival) { pace.limit(to: period, announced: contract.announced) }
         samples += 1
@@ -120,7 +121,9 @@ package struct AdaptiveModel: ArrivalModel {
 
     // MARK: Timeouts
 
-    @inline(always) var bounds: TimeoutBounds { TimeoutBounds(pace: pace, contract: contract, hasGap: samples > 0) }
+    @inline(always) var bounds: TimeoutBounds {
+        TimeoutBounds(pace: pace, stalls: stalls, contract: contract, hasGap: samples > 0)
+    }
 
     package mutating func updateLevels(
         _ rules: Span<TimeoutRule>, _ levels: inout MutableSpan<AdaptiveLevel>, after arrival: Arrival?,
@@ -150,7 +153,7 @@ package struct AdaptiveModel: ArrivalModel {
                 chooseThreshold(of: &levels[level], on: &fitted, under: rule, maximum: maximum)
             }
             let timeout = bounds.timeout(
-                learned: silenceAtThreshold(of: levels[level], under: rule), stalls: stalls, under: rule,
+                learned: silenceAtThreshold(of: levels[level], under: rule), under: rule,
                 isYoung: levels[rule.isOrdered ? 0 : level].isYoung, timestampUncertainty: timestampUncertainty)
             levels[level].wait(for: timeout.time, because: timeout.basis)
         }

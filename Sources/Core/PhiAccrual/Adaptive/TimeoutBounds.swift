@@ -4,6 +4,7 @@
 /// maximum has the last word. All `Int64` times are nanoseconds.
 struct TimeoutBounds {
     private let pace: Pace
+    private let stalls: RegularStalls
     private let contract: Contract
     private let hasGap: Bool
     /// The maximum of the present level.
@@ -23,8 +24,9 @@ struct TimeoutBounds {
         }
     }
 
-    @inline(always) init(pace: Pace, contract: Contract, hasGap: Bool) {
+    @inline(always) init(pace: Pace, stalls: RegularStalls, contract: Contract, hasGap: Bool) {
         self.pace = pace
+        self.stalls = stalls
         self.contract = contract
         self.hasGap = hasGap
     }
@@ -43,7 +45,12 @@ struct TimeoutBounds {
     @inline(always) mutating func enterLevel(under rule: TimeoutRule) {
         var unit = interval(under: rule)
         if rule.isUnderContract, rule.hasDefaultMaximum { unit = contract.intervalOfMaximum(learned: pace.interval) }
-        var needed = ((rule.isOrdered ? 2 : 1) * pace.timeoutCoveringPeak).wholeNanoseconds
+        var covering = pace.timeoutCoveringPeak
+        // A node that announces no interval has promised nothing, so what it does every hour is its way to work.
+        if rule.isUnderContract, contract.announced == .zero {
+            covering = max(covering, stalls.timeoutCoveringFrequent)
+        }
+        var needed = ((rule.isOrdered ? 2 : 1) * covering).wholeNanoseconds
         if isStarting(under: rule) { needed = max(needed, Allowance.withoutInterval(atLevel: rule.level)) }
         maximum = rule.maximum(unit: unit.nanoseconds, previous: maximum, hasGap: hasGap, needed: needed)
     }
@@ -54,8 +61,7 @@ struct TimeoutBounds {
     ///   - isYoung: Whether the first level follows a provisional budget.
     ///   - timestampUncertainty: How late the detector may stamp a heartbeat that arrives as expected.
     @inline(always) mutating func timeout(
-        learned: Int64, stalls: RegularStalls, under rule: TimeoutRule, isYoung: Bool,
-        timestampUncertainty: Int64
+        learned: Int64, under rule: TimeoutRule, isYoung: Bool, timestampUncertainty: Int64
     ) -> Timeout {
         let fallsShort = rule.isUnderContract && contract.fallsShort
         var timeout = Timeout(time: fallsShort ? 0 : learned)

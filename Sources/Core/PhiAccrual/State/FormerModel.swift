@@ -104,7 +104,7 @@ struct FormerModel {
         peak = min(peak, .longest)
         hasBatches = peak > .zero
         guard hasBatches else { return }
-        stalls.remember(RegularStalls.Stall(length: peak, distance: peak, count: 3, rhythm: .regular))
+        stalls.remember(RegularStalls.Stall(length: peak, distance: peak, count: RegularStalls.repetitions))
     }
 
     private static func skipTestOfPace(in reader: inout BinaryReader) throws(CorruptData) {
@@ -119,12 +119,13 @@ struct FormerModel {
     private mutating func readHabits(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
             let isSlowPhase = try reader.bool()
-            var stall = RegularStalls.Stall(age: try reader.integer(in: 0...(.max)), rhythm: .regular)
+            var stall = RegularStalls.Stall(age: try reader.integer(in: 0...(.max)))
+            var wasExpected = true
             if reader.layout >= StateLayout.contract {
                 stall.distance = try reader.state()
                 let isRegular = try reader.integer(Int8.self) > 0
                 let isFrequent = try reader.bool()
-                if !isRegular, !isFrequent { stall.rhythm = .none }
+                wasExpected = isRegular || isFrequent
                 try reader.skip(bytes: 4)  // the last two distances
             } else {
                 // These layouts have a lifetime of eight distances.
@@ -133,7 +134,9 @@ struct FormerModel {
             stall.length = try reader.state()
             try reader.skip(bytes: 4)  // the shortest length
             stall.count = try reader.integer()
-            guard stall.count >= 3, stall.isExpected else { continue }
+            guard wasExpected, stall.count >= 3 else { continue }
+            stall.keepExpected()
+            guard stall.isExpected else { continue }
             if isSlowPhase { interval = max(interval, stall.length) } else { stalls.remember(stall) }
         }
     }

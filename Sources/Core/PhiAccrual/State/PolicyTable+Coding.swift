@@ -131,7 +131,17 @@ extension TimeoutBound: BinaryCodable {
 extension Origin: BinaryCodable {
     package func write(to writer: inout BinaryWriter) {
         writer.write(source)
-        switch scope {
+        writer.write(scope)
+    }
+    package init(from reader: inout BinaryReader) throws(CorruptData) {
+        source = try reader.state()
+        scope = try reader.state()
+    }
+}
+
+extension PolicyScope: BinaryCodable {
+    package func write(to writer: inout BinaryWriter) {
+        switch self {
         case .everyone: writer.write(0 as UInt8)
         case .group(let name):
             writer.write(1 as UInt8)
@@ -142,11 +152,10 @@ extension Origin: BinaryCodable {
         }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        source = try reader.state()
         switch try reader.integer(UInt8.self, in: 0...2) {
-        case 0: scope = .everyone
-        case 1: scope = .group(try reader.text())
-        default: scope = .node(try reader.state())
+        case 0: self = .everyone
+        case 1: self = .group(try reader.text())
+        default: self = .node(try reader.state())
         }
     }
 }

@@ -31,9 +31,11 @@ package enum StateLayout {
     static let contract: UInt32 = 11
     /// Version 12, of program version 0.6.0: the absence that a goodbye has announced, and permanent groups.
     static let absences: UInt32 = 12
-    /// Version 13: the adaptive model has one histogram, and a job knows its finished runs. `FormerModel` reads the models of all earlier versions.
+    /// Version 13, of program version 0.7.0: the adaptive model has one histogram, and a job knows its finished runs. `FormerModel` reads the models of all earlier versions.
     static let oneHistogram: UInt32 = 13
-    package static let current = oneHistogram
+    /// Version 14: a stall has no rhythm.
+    static let repetitions: UInt32 = 14
+    package static let current = repetitions
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

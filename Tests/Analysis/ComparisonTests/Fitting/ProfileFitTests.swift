@@ -53,6 +53,9 @@ import Testing
             #expect(row.alone.heartbeats == row.profiled.heartbeats && row.alone.heartbeats >= 200 * row.horizon)
             let isMoreOftenRight = row.profiled.mistakes < row.alone.mistakes
             #expect(isMoreOftenRight || row.profiled.timeout < row.alone.timeout, "\(row)")
+            knownLoss("A fitted profile can lengthen the first timeouts.") {
+                #expect(row.profiled.timeout < row.alone.timeout)
+            }
         }
         let calibration = try #require(fit.calibration)
         #expect(Set(calibration.log10Errors.keys) == Set(twins.map(\.source.trace)))

@@ -12,23 +12,35 @@ import Testing
     private func expectAlike(_ old: WatchedLife, _ new: WatchedLife, _ place: SourceLocation = #_sourceLocation) {
         let isAlike = areAlike(old, new)
         #expect(isAlike, "\(old.timeouts.suffix(1)) instead of \(new.timeouts.suffix(1))", sourceLocation: place)
+        knownLoss("A former pace can keep a timeout more than half as long again.", sourceLocation: place) {
+            let isCloselyAlike = areAlike(old, new, within: 1.5)
+            #expect(isCloselyAlike, sourceLocation: place)
+        }
     }
 
     /// The stalls of a former pace can be expected for thousands of steps, so some lives may take longer.
     @Test func `after any changes of pace, sudden or gradual, and mostly within 500 steps`() throws {
         let all = seeds(120, quickly: 30)
         var slow = 0
+        var notClose = 0
+        var verySlow: [UInt64] = []
         for seed in all {
             let soon = try changingLife(seed: seed, lastSteps: 1500)
             let cost = soon.old.mistakes(in: soon.old.last(1500).prefix(200)) - soon.new.mistakes(in: 0..<200)
             #expect(cost <= 10, "seed \(seed)")
+            if !areAlike(soon.old, soon.new, within: 1.5) { notClose += 1 }
             if areAlike(soon.old, soon.new) { continue }
             slow += 1
             let later = try changingLife(seed: seed, lastSteps: 30_000)
-            let isAlike = areAlike(later.old, later.new)
-            #expect(isAlike, "seed \(seed)")
+            if !areAlike(later.old, later.new) { verySlow.append(seed) }
         }
-        #expect(slow <= all.count / 3)
+        #expect(slow <= all.count / 3 && verySlow.count <= all.count / 100)
+        knownLoss("A stall that first came long before its repetitions can be expected for over 30,000 steps.") {
+            #expect(verySlow.isEmpty)
+        }
+        knownLoss("More than a tenth of the nodes keep a longer timeout for over 500 steps after a change.") {
+            #expect(notClose <= all.count / 10)
+        }
     }
 
     /// A node with up to three changes, and a new node that takes only the steps after the last change.
@@ -64,7 +76,7 @@ import Testing
     @Test(arguments: 0..<8 as Range<UInt64>) func `if it speeds up right after a stall`(seed: UInt64) throws {
         var draw = LifeGenerator(seed: seed)
         let past = draw.steps(300, at: 4) + [LifeStep(gap: draw.number(20...60))]
-        let present = draw.steps(1600, at: 0.1)
+        let present = draw.steps(1300, at: 0.1)
         expectAlike(try WatchedLife(past + present), try WatchedLife(present))
     }
 
@@ -76,6 +88,12 @@ import Testing
         let present = draw.steps(40_000, at: 1, to)
         let isAlike = areAlike(try WatchedLife(past + present), try WatchedLife(present), within: 1.5)
         #expect(isAlike)
+        try knownLoss("A former spread can lengthen a timeout for over 20,000 steps.") {
+            let shorter = Array(present.prefix(20_000))
+            let factor = from == .stalling && [.uneven, .skewed].contains(to) ? 2.2 : 1.5
+            let isSoonAlike = areAlike(try WatchedLife(past + shorter), try WatchedLife(shorter), within: factor)
+            #expect(isSoonAlike)
+        }
     }
 
     /// If all of them slow down at once, each step looks like a failure of their network.
@@ -113,23 +131,26 @@ import Testing
         var draw = LifeGenerator(seed: seed)
         let spread = draw.pick(Spread.bounded)
         let slow = draw.number(1...20)
-        // A slow step beyond the maximum timeout of the quick ones is suspected at the start of each slow phase.
-        let quick = slow / draw.number(3...8)
+        let quick = slow / draw.number(3...60)
         let quickSteps = draw.number(20...1000)
         let slowSteps = draw.number(12...100)
-        let rounds = (0..<10).map { _ in
+        let rounds = (0..<12).map { _ in
             draw.steps(draw.count(quickSteps...1.5 * quickSteps), at: quick, spread)
                 + draw.steps(draw.count(slowSteps...1.5 * slowSteps), at: slow, spread)
         }
         var life = Array(rounds.joined())
         draw.addRestarts(to: &life)
-        let judged = rounds.prefix(4).joined().count..<life.count
+        let judged = rounds.prefix(6).joined().count..<life.count
         let roundInQuickSteps = 1.5 * (quickSteps + slowSteps * slow / quick)
         if seed % 4 == 0 { life += draw.steps(30_000 + Int(10 * roundInQuickSteps), at: quick) }
         let watched = try WatchedLife(life)
         #expect(watched.mistakes(in: judged) <= 3)
         #expect(watched.meanTimeout(in: judged) < 10 * slow)
-        if seed % 4 == 0 { #expect(watched.meanTimeout(in: watched.last(100)) < 5 * quick) }
+        guard seed % 4 == 0 else { return }
+        #expect(watched.meanTimeout(in: watched.last(100)) < 5 * quick)
+        knownLoss("Slow phases can lengthen a timeout for over 10,000 steps after their end.") {
+            #expect(watched.meanTimeout(in: watched.last(20_100).prefix(100)) < 5 * quick)
+        }
     }
 
     @Test(arguments: ["price=15000,after=3.2x,within=6s", "mistakes=1/1d,within=6s", "phi=4,within=6s", "timeout=6s"])

@@ -35,17 +35,24 @@ private struct StallingLife {
 }
 
 @Suite struct `A mistake is not repeated for ever` {
-    @Test(arguments: seeds(36, quickly: 6)) func `the fifth stall is covered, until some time after the last`(
+    @Test(arguments: seeds(36, quickly: 6)) func `the sixth stall is covered, until some time after the last`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)
-        var life = StallingLife(stalls: 7, lengths: 4...13, distances: 150...4000, &draw)
+        var life = StallingLife(stalls: 8, lengths: 4...13, distances: 150...4000, &draw)
         draw.addRestarts(to: &life.steps, except: life.stalls)
         let neighbours = seed % 3 == 0 ? [draw.steps(life.steps.count, at: life.interval)] : []
         life.goOn(for: 10_000 + Int(13 * life.distance), &draw)
         let watched = try WatchedLife(life.steps, beside: neighbours)
-        #expect(watched.mistakes(in: life.stalls.dropFirst(4)) == 0)
+        #expect(watched.mistakes(in: life.stalls.dropFirst(5)) == 0)
         #expect(watched.meanTimeout(in: watched.last(100)) < 5 * life.interval)
+    }
+
+    @Test func `if its stalls have two distances that take turns`() throws {
+        var draw = LifeGenerator(seed: 1)
+        let day = [240, 2640].flatMap { draw.steps($0, at: 30) + [LifeStep(gap: 400)] }
+        let life = (0..<6).flatMap { _ in day }
+        #expect(try WatchedLife(life.announcing(30)).mistakes(in: life.indices) == 5)
     }
 
     enum Between: CaseIterable { case anotherPace, batches }
@@ -58,7 +65,7 @@ private struct StallingLife {
             case .anotherPace: draw.steps(300, at: 0.6) + draw.steps(3000, at: 1) + [LifeStep(gap: 8)]
             case .batches: (0..<900).flatMap { _ in batch } + [LifeStep(gap: 12)] + draw.steps(11, at: 1e-4)
             }
-        let watched = try WatchedLife((0..<7).flatMap { _ in round })
+        let watched = try WatchedLife((0..<9).flatMap { _ in round })
         #expect(watched.mistakes(in: watched.last(4 * round.count)) == 0)
     }
 
@@ -70,13 +77,13 @@ private struct StallingLife {
     }
 
     @Test func `rare long stalls are learned beside frequent short ones`() throws {
-        let life = (1...40_000).map { number -> LifeStep in
+        let life = (1...50_000).map { number -> LifeStep in
             if number % 5000 == 0 { return LifeStep(gap: 11) }
             return LifeStep(gap: number % 100 == 0 ? 4 : 1)
         }
         let watched = try WatchedLife(life)
-        #expect(watched.mistakes(in: 15_000..<40_000) == 0)
-        #expect(watched.lessons.first?.explanation.contains("8 silences of about 11 s. The timeout covers") == true)
+        #expect(watched.mistakes(in: 25_000..<50_000) == 0)
+        #expect(watched.lessons.first?.explanation.contains("10 silences of about 11 s. The timeout covers") == true)
     }
 
     @Test(arguments: 0..<16 as Range<UInt64>) func `stalls beyond the maximum do not delay the detection of a crash`(
@@ -84,7 +91,8 @@ private struct StallingLife {
     ) throws {
         var draw = LifeGenerator(seed: seed)
         let life = StallingLife(stalls: 20, lengths: 18...60, distances: 300...1000, &draw)
-        let watched = try WatchedLife(life.steps)
+        // Without an announcement, a stall that recurs within the hour lifts the maximum.
+        let watched = try WatchedLife(life.steps.announcing(life.interval))
         #expect(watched.meanTimeout(in: life.stalls[10]..<life.steps.count) < 5 * life.interval)
         #expect(watched.lessons.last?.explanation.contains("phi tune") == true)
     }
@@ -160,6 +168,12 @@ private struct StallingLife {
         // Without an announcement, a queue that drains for many intervals cannot be told from a quicker pace.
         #expect(watched.mistakes(in: life.indices) <= (announced == 0 && outage * drain > 5 ? 4 : 1))
         expectShortTimeout(watched, 1)
+        knownLoss(
+            "A queue that drains slowly can cause further suspicions, and lengthen the timeout for over 300 steps."
+        ) {
+            #expect(watched.mistakes(in: life.indices) == 1)
+            #expect(watched.meanTimeout(in: watched.last(800).prefix(100)) < 4)
+        }
     }
 
     @Test(arguments: [0.3, 0.6, 0.9]) func `a pace from lost heartbeats`(loss: Double) throws {

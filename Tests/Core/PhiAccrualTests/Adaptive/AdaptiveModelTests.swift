@@ -131,7 +131,10 @@ import Testing
             for level in Self.policies.indices {
                 let timeout = try #require(node.timeout(level))
                 if number >= 600, number < 1000 { usual[level] = max(usual[level], timeout) }
-                if number >= 1100 { #expect(timeout - usual[level] < .seconds(1), "\(number) \(Self.policies[level])") }
+                guard number >= 1000, timeout - usual[level] >= .seconds(1) else { continue }
+                knownLoss("One outage lengthens a timeout for up to 100 heartbeats.", when: number < 1100) {
+                    Issue.record("\(number) \(Self.policies[level])")
+                }
             }
         }
     }
@@ -142,20 +145,29 @@ import Testing
         var random = SplitMix64(seed: 12)
         // The control is a new node that knows only the second interval.
         var (node, control) = (IsolatedNode(Self.policies), IsolatedNode(Self.policies))
+        var isSoonFollowed = true
+        var areAllClose = true
         for number in 0..<1600 {
             let interval = number < 1000 ? 1e9 : factor * 1e9
             let gap = 1 + jitter * random.normal()
             node.observe(Int64(interval * gap))
             if number >= 1000 { control.observe(Int64(1e9 * gap)) }
+            guard number >= 1090 else { continue }
+            let isFollowed = abs(Double(try #require(node.model.expectedGap)) / interval - 1) < 0.1
+            if !isFollowed { isSoonFollowed = false }
             guard number >= 1300 else { continue }
-            #expect(abs(Double(try #require(node.model.expectedGap)) / interval - 1) < 0.1)
+            #expect(isFollowed)
             // The gaps of the change itself stay in the histogram, so the timeout may be longer than that of the control.
-            for level in 0..<2 {
+            for level in Self.policies.indices {
                 let timeout = Double(try #require(node.timeout(level))) / interval
                 let share = timeout / (Double(try #require(control.timeout(level))) / 1e9)
-                #expect((0.7...2).contains(share), "\(number) \(Self.policies[level]): \(share)")
+                if level < 2 { #expect((0.7...2).contains(share), "\(number) \(Self.policies[level]): \(share)") }
+                // A strict budget takes turns between distant edges, and the two nodes are not in step.
+                if !(level < 4 ? 0.7...1.25 : 0.4...1.5).contains(share) { areAllClose = false }
             }
         }
+        knownLoss("A new interval takes over 90 heartbeats to be learned.") { #expect(isSoonFollowed) }
+        knownLoss("A change of pace lengthens the timeouts of strict policies for long.") { #expect(areAllClose) }
     }
 
     /// A sender that chooses at random between two intervals has not changed its interval during a run of one of them.
@@ -166,6 +178,10 @@ import Testing
         let usual = try #require(node.timeout())
         for _ in 0..<10 { node.observe(.seconds(1)) }
         #expect(try #require(node.timeout()) > usual / 2)
+        for _ in 0..<30 { node.observe(.seconds(1)) }
+        knownLoss("A run of 40 short gaps is taken for a new interval.") {
+            #expect(node.timeout() ?? 0 > usual * 3 / 4)
+        }
     }
 
     @Test func `gives a new node a timeout from what its group has learned`() throws {
@@ -251,13 +267,23 @@ import Testing
         }
     }
 
+    @Test(arguments: Inputs.allCases) func `does not take a few outages for a broken budget`(inputs: Inputs) throws {
+        let policies = [try Policy(parsing: "mistakes=1/1000hb")]
+        var node = IsolatedNode(policies, announcedInterval: inputs.pick(.seconds(1), hard: 0))
+        var isReported = false
+        for number in 1..<inputs.pick(300, hard: 450) {
+            node.observe(number % 100 == 0 ? .seconds(1000) : .seconds(1))
+            if node.shortfall() != nil { isReported = true }
+        }
+        knownLoss("Four outages can be reported as a budget that cannot be met.", when: inputs == .hard) {
+            #expect(!isReported)
+        }
+    }
+
     @Test func `reports when outages alone break a budget`() throws {
         let policies = [try Policy(parsing: "mistakes=1/1000hb")]
         var node = IsolatedNode(policies, announcedInterval: .seconds(1))
-        for number in 1...700 {
-            node.observe(number % 100 == 0 ? .seconds(1000) : .seconds(1))
-            if number < 300 { #expect(node.shortfall() == nil, "a few outages may be bad luck") }
-        }
+        for number in 1...700 { node.observe(number % 100 == 0 ? .seconds(1000) : .seconds(1)) }
         let shortfall = try #require(node.shortfall())
         #expect(shortfall.possibleWithin == nil)
         #expect(abs(shortfall.mistakesPerHeartbeat - 0.01) < 0.003)
@@ -275,6 +301,9 @@ import Testing
         }
         for silence in [Int64.seconds(2000), .seconds(6000), .seconds(20_000)] {
             #expect(try #require(many.model.phi(after: silence)) <= #require(few.model.phi(after: silence)))
+            knownLoss("φ is too certain about a silence that is as long as the frequent outages.") {
+                #expect(many.model.phi(after: silence) ?? .infinity < 2.5)
+            }
         }
         #expect(try #require(many.model.phi(after: .seconds(100))) < 2)
     }

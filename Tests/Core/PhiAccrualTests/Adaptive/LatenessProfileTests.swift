@@ -38,7 +38,7 @@ import Testing
             }
         }
         let ratio = Double(mistakes) / Double(heartbeats) / rate
-        #expect(ratio > 0.2 && ratio < 2.5, "\(ratio)")
+        #expect(ratio > 0.2 && ratio < 2, "\(ratio)")
     }
 
     @Test func `hardly affects a node with many heartbeats`() throws {
@@ -57,8 +57,8 @@ import Testing
 
     @Test func `is outweighed by what the group has learned`() throws {
         let late = try losing(0.2, 8)
-        func newNodeTimeout(_ group: AdaptiveModel.GroupState) throws -> Int64 {
-            var newNode = IsolatedNode([.price(200)], announcedInterval: .seconds(1), group: group)
+        func newNodeTimeout(_ group: AdaptiveModel.GroupState, price: Double = 200) throws -> Int64 {
+            var newNode = IsolatedNode([.price(price)], announcedInterval: .seconds(1), group: group)
             for _ in 0..<5 { newNode.observe(.seconds(1)) }
             return try #require(newNode.timeout())
         }
@@ -66,6 +66,10 @@ import Testing
         for _ in 0..<30_000 { experiencedNode.observe(.seconds(1)) }
         #expect(try newNodeTimeout(AdaptiveModel.makeGroupState(.init(profile: late))) >= .seconds(9))
         #expect(try newNodeTimeout(experiencedNode.group) < .seconds(3))
+        let cheap = try newNodeTimeout(AdaptiveModel.makeGroupState(.init(profile: late)), price: 100)
+        knownLoss("At a low price, a new node does not cover the long gaps of its profile.") {
+            #expect(cheap > .seconds(9))
+        }
     }
 
     @Test func `is the starting point of every group of a detector`() throws {

@@ -93,15 +93,23 @@ private struct RandomGaps {
         }
     }
 
-    @Test(arguments: 0..<30 as Range<UInt64>) func `reach the minimum soon and stay there if heartbeats are in time`(
-        seed: UInt64
+    @Test(arguments: 0..<30 as Range<UInt64>, Inputs.allCases)
+    func `reach the minimum soon and stay there if heartbeats are in time`(
+        seed: UInt64, inputs: Inputs
     ) {
         var random = SplitMix64(seed: seed)
-        let jitter = [0.001, 0.1, 0.2][Int(seed % 3)]
+        let jitter = inputs.pick([0.001, 0.1, 0.2][Int(seed % 3)], hard: 0.9)
         var node = IsolatedNode(levels: Level.standard.map(\.policy))
-        for number in 0..<2000 {
+        let settled: Int64 = inputs.pick(.milliseconds(3201), hard: .seconds(4))
+        let tooLong = (0..<2000).filter { number in
             node.observe(Int64(1e9 * (1 + Double.random(in: -jitter...jitter, using: &random))))
-            #expect(node.timeouts[0] <= (number < 100 ? .seconds(8) : .milliseconds(3201)))
+            return node.timeouts[0] > (number < 100 ? .seconds(8) : settled)
+        }
+        knownLoss(
+            "Strong jitter lifts a timeout above four intervals, although no heartbeat is missing.",
+            when: inputs == .hard
+        ) {
+            #expect(tooLong.first == nil)
         }
     }
 
@@ -141,14 +149,17 @@ private struct RandomGaps {
         }
     }
 
-    @Test(arguments: [0.001, 0.1, 10])
-    func `fit the node after 200 gaps, and still allow for what it announced`(factor: Double) {
+    @Test(arguments: [0.001, 0.1, 10, 1000], [30, 200])
+    func `fit the node after 200 gaps, and still allow for what it announced`(factor: Double, gaps: Int) {
         var node = IsolatedNode(
             levels:
                 Level.standard(for: .adaptive()).map(\.policy), announcedInterval: Int64(1e9 * factor))
-        for _ in 0..<200 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
-        #expect(abs(node.interval / 1e9 - 1) < 0.3)
-        #expect((2...10).contains(Double(node.timeouts[0]) / 1e9 / max(1, factor)))
+        for _ in 0..<gaps { node.observe(Arrival(gap: .seconds(1), step: 1)) }
+        knownLoss("A wrong announcement can take over 30 heartbeats to be corrected.", when: gaps < 200 || factor > 10)
+        {
+            #expect(abs(node.interval / 1e9 - 1) < 0.3)
+            #expect((2...10).contains(Double(node.timeouts[0]) / 1e9 / max(1, factor)))
+        }
     }
 
     @Test func `keep the announced interval if the first heartbeats arrive together`() {

@@ -40,7 +40,6 @@ import Testing
     }
     @Test func `if a case does not exist`() throws {
         try expectRefusal(of: Contract(), with: [4], at: 17)  // standing
-        try expectRefusal(of: RegularStalls(), with: [3], at: 18)  // rhythm
     }
 
     /// - Parameter change: Makes the hold invalid.
@@ -99,7 +98,7 @@ import Testing
             var reader = BinaryReader(writer.bytes)
             _ = try Detector<NormalModel>(model: .init(), from: &reader)
         }
-        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/13"
+        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/14"
         #expect(error?.reason == "it has version normal/9 node/9, but this program reads \(readable)")
     }
     @Test func `if it claims more slots than there are bytes or capacity for`() {

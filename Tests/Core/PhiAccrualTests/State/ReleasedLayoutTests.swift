@@ -11,7 +11,7 @@ import Testing
 @Suite struct `The golden bytes of releases` {
     private static let layouts = [
         "0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs, "0.4.0": StateLayout.outages, "0.5.0": StateLayout.runs,
-        "0.6.0": StateLayout.absences,
+        "0.6.0": StateLayout.absences, "0.7.0": StateLayout.oneHistogram,
     ]
 
     /// By the start of an entry's name. The first match counts.
@@ -25,7 +25,7 @@ import Testing
         ]
     }
 
-    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"])
+    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
     func `give the same parts of a state`(file: String, release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: file, of: release)
@@ -35,6 +35,8 @@ import Testing
         for entry in entries where entry.name != "job" || layout > StateLayout.jobs {
             // These are parts of a former model, which `LearnedModelTests` reads.
             if ["exceptional silence", "habits"].contains(entry.name) { continue }
+            // These have become another value, which a test below reads.
+            if entry.name == "regular stalls" { continue }
             let expected = try #require(present[entry.name], "\(entry.name)")
             guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
                 #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
@@ -48,6 +50,14 @@ import Testing
         }
     }
 
+    @Test func `keep a regular stall expected, although it has come only three times`() throws {
+        let entry = try #require(GoldenEntry.all(in: "node.txt", of: "0.7.0").first { $0.name == "regular stalls" })
+        var reader = BinaryReader(entry.bytes)
+        reader.layout = StateLayout.oneHistogram
+        let stalls: RegularStalls = try reader.state()
+        #expect(reader.isAtEnd && stalls.timeout(within: .seconds(15)) == .seconds(10))
+    }
+
     @Test func `give a job its interval, its timeout, and its failure`() throws {
         var reader = BinaryReader(
             try #require(GoldenEntry.all(in: "node.txt", of: "0.3.0").first { $0.name == "job" }).bytes)
@@ -57,7 +67,7 @@ import Testing
         #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 
-    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"])
+    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
     func `give the same nodes, groups, and checkpoint of every detector`(release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: "detectors.txt", of: release)

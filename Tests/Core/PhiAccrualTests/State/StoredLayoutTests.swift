@@ -79,8 +79,8 @@ import Testing
             bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
         var stalls = RegularStalls()
         for _ in 0..<3 {
-            stalls.observe(Arrival(gap: .seconds(100), step: 1), isLong: false)
-            stalls.observe(Arrival(gap: .seconds(8), step: 1), isLong: true)
+            stalls.observe(Arrival(gap: .seconds(100), step: 1), isStall: false)
+            stalls.observe(Arrival(gap: .seconds(8), step: 1), isStall: true)
         }
         golden.add("regular stalls", bytes(stalls))
         var job = Job(at: 0x100)
@@ -102,7 +102,7 @@ import Testing
         let codes: [Notice.Code] = [
             .unnamed, .restarted, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping,
             .paused,
-            .resumed, .intervalChanged, .scheduleAdvised, .runSucceeded,
+            .resumed, .intervalChanged, .scheduleAdvised, .runSucceeded, .connectionClosed, .failureReported,
         ]
         for code in codes { golden.add("notice \(code)", code.rawValue) }
         try golden.check()

@@ -21,9 +21,13 @@ import Testing
 
         var group = AdaptiveModel.makeGroupState()
         var random = SplitMix64(seed: 1)
-        for _ in 0..<max(300, Int(3600e9 / pace)) {
+        for number in 0..<max(300, Int(3600e9 / pace)) {
             let gap = pace * Float.random(in: 0.33...1.67, using: &random)
             model.observe(Arrival(gap: Int64(gap), step: 1), in: &group)
+            guard number == 199 else { continue }
+            knownLoss("A wrong pace can take over 200 heartbeats to be corrected.") {
+                #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2)
+            }
         }
         #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2)
     }
