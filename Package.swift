@@ -278,7 +278,7 @@ let tests: [Target] = [
         .core, "IncidentsTests",
         [
             "PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNetworkProfiles",
-            "PhiSimulation", "PhiTestSupport",
+            "PhiSimulation", "PhiTestSupport", "PhiTuning",
         ],
         exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["PhiAccrual", "PhiNetworkProfiles"]),

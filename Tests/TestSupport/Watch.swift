@@ -46,6 +46,10 @@ package struct Watch: Sendable {
 
     // MARK: Steps
 
+    package mutating func close(_ connection: ClosedConnection, at now: Instant) {
+        detector.close(connection, at: now, into: &events)
+    }
+
     @discardableResult
     package mutating func announce(
         _ name: String, as claimed: String? = nil, group: String = "lab", at now: Int64

@@ -21,6 +21,9 @@ package struct MistakeTally: Sendable {
 
     package init(_ endings: SuspicionEndings) { self.endings = endings }
 
+    /// Call it before the first event.
+    mutating func countAlerts(with waits: AlertWaits) { suspicions.waits = waits }
+
     /// - Returns: What the suspicion was that the event ends.
     mutating func apply(_ event: Event, isJudged: Bool = true) -> SuspicionEnding? {
         suspicions.apply(event, level: endings.level, offset: clockOffset)

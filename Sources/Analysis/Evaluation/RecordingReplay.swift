@@ -32,6 +32,7 @@ package struct RecordingReplay<Model: ArrivalModel> {
     ) {
         (self.choice, self.model, self.question) = (choice, model, question)
         accumulator = QualityAccumulator(SuspicionEndings(level: 0, of: 1), warmUp: warmUp)
+        accumulator.tally.countAlerts(with: question.waits)
     }
 
     /// Runs the recording to its end. Every segment start restarts the detector from its checkpoint. The exception is a

@@ -10,6 +10,8 @@ package struct ReplayQuestion: Sendable {
     package var edit: PolicyEdit?
     /// The nodes that count. The others are replayed too, because a group learns from all its nodes.
     package var nodes = NodeSelection()
+    /// They say which suspicions count as alerts.
+    package var waits = AlertWaits()
 
     package init(edit: PolicyEdit? = nil) { self.edit = edit }
 
@@ -84,12 +86,9 @@ package struct ReplayFindings {
         let log = tally.suspicions
         outages = tally.outages.all
         let period = period ?? 0...0
-        let past = FleetPast(
-            log, from: period.lowerBound, to: period.upperBound, alertDelay: SuspicionLog.usualAlertDelay)
+        let past = FleetPast(log, from: period.lowerBound, to: period.upperBound, causesAlerts: true)
         policy = detector.policies.effectivePolicy(nil, level: min(question.level, detector.levels.count - 1)).policy
-        costs = log.costs(
-            alertDelay: question.level == 0 ? SuspicionLog.usualAlertDelay : nil, at: period.upperBound,
-            where: question.judges)
+        costs = log.costs(causesAlerts: question.level == 0, at: period.upperBound, where: question.judges)
         worstNodes = log.worstNodes(limit: 3, where: question.judges)
         let known = Set(detector.inspector.identities.map(\.identity))
         deaths = log.deaths(where: question.judges, isKnown: known.contains)

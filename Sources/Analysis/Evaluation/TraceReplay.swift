@@ -68,6 +68,7 @@ package struct TraceReplay<Model: ArrivalModel> {
         (quality, self.warmUp) = (QualityRecorder(warmUp: warmUp), warmUp)
         tally = MistakeTally(
             SuspicionEndings(level: question.level, of: levels.count, longSilences: outageJudge == nil ? nil : []))
+        tally.countAlerts(with: question.waits)
     }
 
     /// Runs the trace to its end. A node that falls silent before the end is suspected. The end is the last time of

@@ -13,7 +13,8 @@ enum RecordingFormat {
     /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs. Format 9 has the records of format 8,
     /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
     /// Format 12 has absences. Format 13 has checkpoints of layout 13, and pings as records of their own.
-    static let version: UInt32 = 13
+    /// Format 14 has checkpoints of layout 14, and the stated waits for alerts in its header.
+    static let version: UInt32 = 14
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.
@@ -100,8 +101,14 @@ package struct RecordingHeader: Hashable, Sendable {
     package var program: String
     /// The detector, as `DetectorSpec` parses it. The checkpoint contains everything else needed to rebuild it.
     package var detector: String
+    /// The values of `incidents.after`. No verdict depends on them, but a replay counts alerts with them.
+    package var statedWaits: [PolicyScope: Duration] = [:]
 
-    package init(createdAt: Int64, start: Instant, wallOffset: Int64, program: String, detector: String) {
+    package init(
+        createdAt: Int64, start: Instant, wallOffset: Int64, program: String, detector: String,
+        statedWaits: [PolicyScope: Duration] = [:]
+    ) {
+        self.statedWaits = statedWaits
         (self.createdAt, self.start, self.wallOffset) = (createdAt, start, wallOffset)
         (self.program, self.detector) = (program, detector)
     }
@@ -112,6 +119,10 @@ extension RecordingHeader: BinaryCodable {
         for time in [createdAt, start.nanoseconds, wallOffset] { writer.write(time) }
         writer.write(program)
         writer.write(detector)
+        for (scope, wait) in statedWaits.sorted(by: { $0.key.description < $1.key.description }) {
+            writer.write(scope)
+            writer.write(wait.nanoseconds)
+        }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         createdAt = try reader.integer()
@@ -119,6 +130,10 @@ extension RecordingHeader: BinaryCodable {
         wallOffset = try reader.integer()
         program = try reader.text()
         detector = try reader.text()
+        while !reader.isAtEnd {
+            let scope: PolicyScope = try reader.state()
+            statedWaits[scope] = .nanoseconds(try reader.integer(in: 0...Int64.max))
+        }
     }
 }
 

@@ -93,6 +93,11 @@ package struct RecordingReader: ~Copyable {
             path: paths.joined(separator: ", "), reason: "no file of the recording has a readable header")
     }
 
+    /// The last readable header, which has the newest settings.
+    package static func lastHeader(of paths: [String]) throws(RecordingError) -> RecordingHeader {
+        try header(of: files(paths).reversed())
+    }
+
     /// The share that was read so far, 0 ... 1.
     package var share: Double {
         size == 0 ? 1 : min(1, Double(sizeOfRead + (file?.position ?? 0)) / Double(size))

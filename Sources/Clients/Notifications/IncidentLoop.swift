@@ -22,6 +22,7 @@ package protocol IncidentHost: Sendable {
     func share(incidentsOf tracker: IncidentTracker, at now: Instant)
     func note(droppedNodes: [DroppedNode])
     func note(replacedNodes: Set<NodeIdentity>, advice: [String])
+    func note(_ forecast: AlertForecast)
     func warn(_ sentence: String)
 }
 
@@ -59,6 +60,9 @@ package struct IncidentLoop: ~Copyable {
     private var nextReplacementReport = Instant(nanoseconds: .min)
     private var replacedNodes: Set<NodeIdentity> = []
     private var advice: [String] = []
+    /// The one that the host knows.
+    private var forecast = AlertForecast()
+    private var savedStalls: GroupStalls
 
     /// - Parameter files: Nil without a state folder.
     package init(
@@ -75,6 +79,7 @@ package struct IncidentLoop: ~Copyable {
         loop = EventLoop(until: stop, clock: clock)
         loop.add(inputs)
         self.tracker = tracker
+        savedStalls = tracker.forecast.stalls
         self.inputs = inputs
         file = files?.incidents
         self.notifier = notifier
@@ -100,7 +105,7 @@ package struct IncidentLoop: ~Copyable {
             answerRequests()
             try wait()
         }
-        if !isSaved || !tracker.open.isEmpty { save() }
+        if !isSaved || !tracker.open.isEmpty || forecast.stalls != savedStalls { save() }
     }
 
     private mutating func wait() throws(ZeroMQError) {
@@ -153,6 +158,10 @@ package struct IncidentLoop: ~Copyable {
         let now = clock.now
         let update = tracker.advance(to: now, time: host.time(of: now))
         if !update.isEmpty { isSaved = false }
+        if exchange(&forecast, with: tracker.forecast) != forecast {
+            host.note(forecast)
+            if forecast.stalls.isNews(after: savedStalls) { isSaved = false }
+        }
         if !isSaved, now >= nextSave { save() }
         guard !update.isEmpty else { return }
         host.publish(update.notices, of: tracker, at: now)
@@ -164,6 +173,7 @@ package struct IncidentLoop: ~Copyable {
         host.share(incidentsOf: tracker, at: start)
         do {
             try file?.write(tracker.saved(at: start, time: host.time(of: start)))
+            savedStalls = tracker.forecast.stalls
             isSaved = true
             hasSaveFailed = false
             nextSave = endOfRest(afterWorkSince: start)

@@ -22,6 +22,8 @@ struct Fleet: Sendable {
         var isBackInPause = false
         /// Whether it is heard again, but stays in its incident because it flaps.
         var isAwaitingSteadiness = false
+        /// Whether it runs again after a crash, but stays suspected here until people are told of that crash.
+        var isBackFromCrash = false
         /// Whether the first level decides about it instead of `incidents.level`: it is a job, or it was down when that setting changed.
         var followsFirstLevel = false
         /// When it last came back from an incident.
@@ -69,6 +71,8 @@ struct Fleet: Sendable {
     private(set) var slots: [NodeIdentity: Slot] = [:]
     /// How often each node has failed recently. Nodes that never failed have no entry.
     var flapping: [Slot: Flapping] = [:]
+    /// What the suspicions rest on, and which groups have stalls.
+    var silences = Silences()
     /// Only nodes that are down have an entry.
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
@@ -99,6 +103,14 @@ struct Fleet: Sendable {
     func downChildren(of slot: Slot) -> [Slot] {
         guard !downChildren.isEmpty, let children = downChildren[self[slot].identity] else { return [] }
         return children.filter { !hasOutlived($0, lastFailure(of: slot)) }.sorted()
+    }
+
+    /// Whether the node belongs to a parent and its children that are down together, and are as many as a failure domain needs.
+    func isDownWithFamily(_ slot: Slot) -> Bool {
+        [slot, downParent(of: slot)].contains { parent in
+            guard let parent, let children = downChildren[self[parent].identity] else { return false }
+            return 1 + children.count >= DomainSearch.minNodes
+        }
     }
 
     func lastFailure(of slot: Slot) -> Timestamp { onsets[slot]?.time ?? self[slot].since }
@@ -211,7 +223,7 @@ struct Fleet: Sendable {
 extension Fleet.Node {
     /// A node that stays down keeps the beginning of its trouble.
     mutating func adopt(_ new: NodeVerdict, awaitsSteadiness: Bool) {
-        let staysSuspected = isSuspected && new.verdict == .suspected
+        let staysSuspected = isSuspected && !isBackFromCrash && new.verdict == .suspected
         let staysDown = isDown && (new.verdict == .suspected || awaitsSteadiness)
         if verdict == .new, new.isTrust { appeared = new.since }
         if !staysDown { since = new.since }
@@ -225,5 +237,6 @@ extension Fleet.Node {
         verdict = new.verdict
         isJob = new.isJob
         isAwaitingSteadiness = awaitsSteadiness
+        isBackFromCrash = false
     }
 }

@@ -11,9 +11,7 @@ package struct IncidentSettings: Hashable, Sendable {
         case permanent
     }
     /// How long a node must stay suspected, or a group short of nodes.
-    package var after = SuspicionLog.usualAlertDelay
-    /// The groups and nodes that have their own `after`.
-    package var ownAfter: [PolicyScope: Duration] = [:]
+    package var waits = AlertWaits()
     /// By the name of a group.
     package var members: [String: Members] = [:]
     /// The level whose verdicts count; nil: the first.
@@ -27,7 +25,12 @@ package struct IncidentSettings: Hashable, Sendable {
 
     package init() {}
 
-    package func after(for node: NodeIdentity) -> Duration { ownAfter[.node(node)] ?? after(inGroup: node.group) }
-    func after(inGroup group: String) -> Duration { ownAfter[.group(group)] ?? after }
+    /// The wait for anything but the mere silence of a single node, unless a group or a node has its own. To set it is to state it.
+    package var after: Duration {
+        get { waits.stated[.everyone] ?? AlertWaits.usual }
+        set { waits.stated[.everyone] = newValue }
+    }
+    package func after(for node: NodeIdentity) -> Duration { waits.stated(for: node) ?? AlertWaits.usual }
+    func after(inGroup group: String) -> Duration { waits.stated(inGroup: group) ?? AlertWaits.usual }
     func isReplaceable(_ node: NodeIdentity) -> Bool { members[node.group] == .replaceable }
 }

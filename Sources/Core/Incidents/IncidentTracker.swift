@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
+import PhiTuning
 
 /// Turns verdicts into incidents: one for each cause.
 ///
@@ -9,35 +10,6 @@ import PhiBinaryCoding
 /// It owns no clock. Apply a snapshot and then each event; call `advance` after each batch of inputs and at `nextDeadline`. Equal
 /// inputs give equal updates. An event takes time in proportion to its labels, and memory grows only with the nodes.
 package struct IncidentTracker: Sendable {
-    package enum Input: Sendable {
-        /// Any events of the feed, of any level, in order.
-        case events([EventMessage])
-        /// Replaces what is known of the nodes. It is needed at the start, after events were missed, and if `needsSnapshot`.
-        case snapshot(VerdictSnapshot)
-        /// Events from before the last snapshot. They may tell why nodes were missing in it, or of runs that changed no verdict.
-        case missedEvents([EventMessage])
-        /// A suspicion of a job that has come to light only after its end, and the transition that has ended it.
-        case pastSuspicion(TransitionMessage, end: TransitionMessage)
-        /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
-        case pauses([NodeIdentity: Incident.Pause], Timestamp)
-        /// The present labels of some nodes.
-        case labels([NodeIdentity: [String: String]])
-        /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.
-        /// Apply it after the first snapshot too.
-        case droppedNodes([DroppedNode], Timestamp)
-        /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
-        case learningNodes([String: Int])
-        /// What another observer of the same verdicts has `savedForOthers`, and the present time. It counts only before the first
-        /// snapshot, which would give one incident for nodes that have failed at different times.
-        case incidentsOfOthers([UInt8], Timestamp)
-        case beacon(Beacon)
-        /// The groups whose suspicions the cluster holds; nil stands for all groups.
-        case holdsOfCluster([String?])
-        /// Why the observer cannot judge, as a sentence; nil if it can again.
-        case blindness(Blindness, String?)
-        case settings(IncidentSettings)
-    }
-
     /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
     private static let maxNodesWithoutRest = 256
     private static let restPerNode = Duration.microseconds(50)
@@ -110,6 +82,8 @@ package struct IncidentTracker: Sendable {
         }
     }
 
+    package var forecast: AlertForecast { AlertForecast(settings, stalls: troubles.fleet.silences.stalls) }
+
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
     package var hasDroppedNodes: Bool { troubles.dropped.count > 0 }
@@ -144,7 +118,7 @@ package struct IncidentTracker: Sendable {
         return troubles.outages.table.improved.isEmpty ? nil : repairsRestUntil
     }
 
-    /// - Parameter time: The wall clock at `now`. It decides nothing.
+    /// - Parameter time: The wall clock at `now`. It decides only about times that outlast a restart.
     package mutating func advance(to now: Instant, time: Timestamp) -> IncidentUpdate {
         let moment = Moment(now: now, time: time)
         lastInput = now
@@ -216,6 +190,9 @@ package struct IncidentTracker: Sendable {
                 }
                 applyToDroppedNode(event, at: now)
                 applyRun(event, at: now)
+                if case .notice(let notice) = event, let node = event.node {
+                    troubles.note(evidence: notice, against: node, at: now)
+                }
             }
         case .pastSuspicion(let begin, let end):
             guard hasSnapshot, let suspicion = NodeVerdict(begin), let trust = NodeVerdict(end) else { return }
@@ -239,9 +216,23 @@ package struct IncidentTracker: Sendable {
         let newLevel = settings.level ?? snapshot.firstLevel
         let endReason: Incident.EndReason = level ?? newLevel == newLevel ? .recovered : .reconfigured
         var missing = Set(troubles.fleet.slots.keys).union(troubles.replacements.replaced)
-        let decidedByFirstLevel = newLevel == snapshot.firstLevel ? [] : applyFirstLevel(of: snapshot, at: now)
-        missing.subtract(decidedByFirstLevel)
-        for verdict in snapshot.verdicts(newLevel)
+        var decidedByFirstLevel: Set<NodeIdentity> = []
+        var suspicions: [NodeIdentity: PastSuspicion] = [:]
+        for verdict in snapshot.verdicts(snapshot.firstLevel) {
+            suspicions[verdict.node] = verdict.suspicion
+            guard verdict.verdict != .new else { continue }
+            if newLevel == snapshot.firstLevel {
+                troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
+            } else if countsBesideLaterLevel(verdict) {
+                troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
+                decidedByFirstLevel.insert(verdict.node)
+            } else {
+                continue
+            }
+            if !missing.isEmpty { missing.remove(verdict.node) }
+        }
+        troubles.fleet.silences.replaceSuspicions(by: suspicions)
+        for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(newLevel)
         where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {
             if !missing.isEmpty { missing.remove(verdict.node) }
             troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
@@ -255,17 +246,9 @@ package struct IncidentTracker: Sendable {
 
     /// Even if another level counts, the first level decides about jobs. It also keeps down what was down before the other level
     /// came to count.
-    ///
-    /// - Returns: The nodes about which it has decided.
-    private mutating func applyFirstLevel(of snapshot: VerdictSnapshot, at now: Instant) -> Set<NodeIdentity> {
-        var decided: Set<NodeIdentity> = []
-        for verdict in snapshot.verdicts(snapshot.firstLevel) {
-            let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
-            guard staysDown || verdict.countsAtFirstLevel && verdict.verdict != .new else { continue }
-            decided.insert(verdict.node)
-            troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
-        }
-        return decided
+    private func countsBesideLaterLevel(_ verdict: NodeVerdict) -> Bool {
+        let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
+        return staysDown || verdict.countsAtFirstLevel
     }
 
     private mutating func apply(_ node: DroppedNode, at moment: Moment) {
@@ -286,6 +269,7 @@ package struct IncidentTracker: Sendable {
             guard hasSnapshot, transition.level == level || transition.level == firstLevel,
                 let verdict = NodeVerdict(transition)
             else { return }
+            if transition.level == firstLevel { troubles.follow(firstLevel: transition, of: verdict.node, at: now) }
             let followsFirstLevel =
                 level != firstLevel && (verdict.countsAtFirstLevel || troubles[verdict.node]?.followsFirstLevel == true)
             guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
@@ -304,7 +288,10 @@ package struct IncidentTracker: Sendable {
             let end = moment.time(of: now + Duration(bounding: seconds ?? .infinity))
             troubles.pause(node, Incident.Pause(until: end, reason: notice.reason ?? ""), at: moment)
         case .resumed: troubles.resume(node, at: now)
-        case .restarted: troubles.noteRestart(of: node, labels: notice.labels, at: now)
+        case .restarted:
+            troubles.noteCrash(of: node, at: Moment(now: now, time: notice.place.at))
+            troubles.noteRestart(of: node, labels: notice.labels, at: now)
+        case .connectionClosed, .failureReported: troubles.note(evidence: notice, against: node, at: now)
         case .flapping: troubles.noteDamping(of: node, at: now)
         case .relabelled: troubles.relabel(node, notice.labels, at: now)
         case .runFailed, .runSucceeded: applyRun(.notice(notice), at: now)
@@ -346,23 +333,25 @@ package struct IncidentTracker: Sendable {
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(
             level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
-            replaced: troubles.savedReplacements
+            replaced: troubles.savedReplacements, stalls: forecast.stalls.times
         ).bytes
     }
 
-    /// The open incidents about nodes. Each observer knows the pauses itself, and one that has ended must not silence an incident.
+    /// The open incidents about nodes, and the stalls. Each observer knows the pauses itself, and one that has ended must not silence an incident.
     package func savedForOthers(at now: Instant, time: Timestamp) -> [UInt8] {
         let open = book.open.filter { $0.kind != .blind }.map { incident in
             var saved = SavedIncidents.Open(incident, in: book, troubles, at: Moment(now: now, time: time))
             for index in saved.nodes.indices { saved.nodes[index].pause = nil }
             return saved
         }
-        return SavedIncidents(level: level, open: open).bytes
+        return SavedIncidents(level: level, open: open, stalls: forecast.stalls.times).bytes
     }
 
     /// Its own incidents stay, because it may have sent alerts for them.
     private mutating func adopt(_ bytes: [UInt8], at moment: Moment) {
-        guard !hasSnapshot, let saved = try? SavedIncidents(bytes, at: moment.time) else { return }
+        guard let saved = try? SavedIncidents(bytes, at: moment.time) else { return }
+        troubles.fleet.silences.stalls.adopt(saved.stalls, at: moment.time)
+        guard !hasSnapshot else { return }
         for open in saved.open
         where !book.knows(open.incident.id) && open.nodes.allSatisfy({ troubles[$0.verdict.node] == nil }) {
             _ = restore(open, at: moment)
@@ -384,6 +373,7 @@ package struct IncidentTracker: Sendable {
             }
         }
         troubles.restore(replaced: saved.replaced, at: now)
+        troubles.fleet.silences.stalls.adopt(saved.stalls, at: time)
         // Version 0.3 kept a node that was down in its incident of unstable nodes too.
         for slot in troubles.outages.table.causes.keys { troubles.unstable.remove(slot, .merged, in: troubles.fleet) }
     }

@@ -174,6 +174,7 @@ struct NodeTroubles: Sendable {
         if let run = verdict.run, let failed = fleet.failedRuns[slot] {
             return endOfTrouble(ofJob: slot, after: failed, trust: verdict, run: run, at: now)
         }
+        if fleet[slot].isBackFromCrash { return endOfCrash(countingFrom: trustTimers[verdict.node], at: now) }
         // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
         // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
         guard verdict.cause == Evidence.Cause.restored.rawValue else { return nil }
@@ -183,7 +184,8 @@ struct NodeTroubles: Sendable {
     private mutating func applyDeferredTrust(in node: NodeIdentity, at now: Instant) {
         guard var trust = deferredTrust[node] else { return }
         trust.cause = nil
-        apply(trust, followsFirstLevel: false, endReason: trust.deferredEndReason, at: now)
+        let endReason = self[node]?.isBackFromCrash == true ? .recovered : trust.deferredEndReason
+        apply(trust, followsFirstLevel: false, endReason: endReason, at: now)
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {
@@ -338,6 +340,7 @@ struct NodeTroubles: Sendable {
     }
 
     mutating func pause(_ identity: NodeIdentity, _ pause: Incident.Pause, at moment: Moment) {
+        fleet.silences.noteKnownCause(of: identity)
         if pauses.set(pause, of: identity, at: moment) { notePause(of: identity, at: moment.now) }
     }
 

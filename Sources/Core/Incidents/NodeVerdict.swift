@@ -1,5 +1,6 @@
 import PhiAccrual
 @_exported import PhiHeartbeatProtocol
+import PhiTuning
 
 /// The present verdict on a node at one level, with what incidents need of its evidence.
 package struct NodeVerdict: Hashable, Sendable {
@@ -26,6 +27,8 @@ package struct NodeVerdict: Hashable, Sendable {
     package var isFirstTrust = false
     /// The time that the gaps behind the verdict cover. The node is at least that old.
     var learnedSpan = Duration.zero
+    /// Nil unless the verdict is a suspicion with its evidence.
+    var suspicion: PastSuspicion?
 
     var isJob: Bool { run != nil }
     /// Whether a new setting has ended the suspicion.
@@ -62,6 +65,7 @@ package struct NodeVerdict: Hashable, Sendable {
         learnedSpan = Duration(bounding: Double(transition.samples) * (transition.expectedSeconds ?? 0))
         timeout = Duration(bounding: transition.threshold.seconds)
         lastHeard = transition.place.at.earlier(by: silence)
+        suspicion = SuspicionChange(transition).flatMap { PastSuspicion($0, at: transition.place.at.unixNanoseconds) }
         guard transition.isJob || transition.run != nil else { return }
         run = transition.run ?? runOfEarlierVersion(at: transition.place.at)
         // A start and a reported failure show that the job's machine was up.

@@ -1,9 +1,9 @@
 import PhiAccrual
 import PhiBinaryCoding
 
-/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 4, and writes version 4.
+/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 5, and writes version 5.
 struct SavedIncidents {
-    private static let version: UInt8 = 4
+    private static let version: UInt8 = 5
 
     /// A node of an open incident.
     struct Node {
@@ -37,6 +37,8 @@ struct SavedIncidents {
     var open: [Open] = []
     /// The dead nodes that have a successor, as `group/name`.
     var replaced: [String] = []
+    /// By group, when a node last came back from a stall.
+    var stalls: [String: Timestamp] = [:]
 
     var bytes: [UInt8] {
         var writer = BinaryWriter()
@@ -56,6 +58,10 @@ struct SavedIncidents {
             writer.write(open.isPartial)
         }
         writer.write(list: replaced) { $0.write($1) }
+        writer.write(list: stalls.sorted { $0.key < $1.key }) {
+            $0.write($1.key)
+            $0.write($1.value.unixNanoseconds)
+        }
         return writer.bytes
     }
 
@@ -98,6 +104,10 @@ extension SavedIncidents {
             open.append(entry)
         }
         for _ in 0..<(version > 3 ? try reader.count(ofBytes: 4) : 0) { replaced.append(try reader.text()) }
+        for _ in 0..<(version > 4 ? try reader.count(ofBytes: 12) : 0) {
+            let group = try reader.text()
+            stalls[group] = Timestamp(unixNanoseconds: try reader.integer())
+        }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }
 }

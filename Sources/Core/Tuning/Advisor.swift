@@ -40,6 +40,7 @@ package struct Advisor {
     private let past: FleetPast
     private let policies: PolicyTable
     private lazy var starts = SilenceStarts(past)
+    private lazy var alerts = past.makeAlerts()
     private var objections: [Objection: NodeList] = [:]
 
     /// - Parameters:
@@ -158,8 +159,8 @@ package struct Advisor {
 
     // MARK: Wording
 
-    private func suggestion(for plan: Plan, _ raise: RaisedMinimum) -> SuggestAnswer.Suggestion {
-        let effect = past.effect(insteadOf: policies, on: plan.affected) { _ in raise.seconds }
+    private mutating func suggestion(for plan: Plan, _ raise: RaisedMinimum) -> SuggestAnswer.Suggestion {
+        let effect = past.effect(insteadOf: policies, on: plan.affected, alerts) { _ in raise.seconds }
         let lengths = plan.candidates.flatMap(\.stalls).map(\.length)
         let subject =
             if case .node(let identity) = plan.scope { "\(identity) came back by itself" } else {

@@ -11,16 +11,26 @@ package struct FleetPast: Sendable {
 
     let log: SuspicionLog
     let period: ClosedRange<Int64>  // ns
-    /// Nil if alerts follow a later level.
-    let alertDelay: Duration?
+    /// False if alerts follow a later level.
+    let causesAlerts: Bool
 
-    package init(_ log: SuspicionLog, from start: Int64, to end: Int64, alertDelay: Duration?) {
+    package init(_ log: SuspicionLog, from start: Int64, to end: Int64, causesAlerts: Bool) {
         self.log = log
         period = min(max(start, log.completeSince), end)...end
-        self.alertDelay = alertDelay
+        self.causesAlerts = causesAlerts
     }
 
     package var seconds: Double { period.upperBound.subtractingSaturated(period.lowerBound).seconds }
+
+    /// It takes time in proportion to the whole log.
+    func makeAlerts() -> PastAlerts { PastAlerts(log, at: period.upperBound) }
+
+    /// By group, how long before the end of the period a node last came back from a stall. Stalls within the last `ignored`
+    /// nanoseconds do not count.
+    package func timesSinceStalls(ignoring ignored: Int64) -> [String: Int64] {
+        let end = period.upperBound
+        return makeAlerts().lastStalls(before: end.subtractingSaturated(ignored)).mapValues(end.subtractingSaturated)
+    }
 
     func suspicions(of node: NodeIdentity) -> [PastSuspicion] {
         log.nodes[node]?.filter { period.contains($0.start) } ?? []
@@ -41,27 +51,30 @@ package struct FleetPast: Sendable {
             return isFixed && minimum >= max(timeout, Double(longestSeen))
         }
         guard isLonger, nodes.contains(where: { !$0.hasOwnRule }) else { return nil }
-        return effect(insteadOf: present, on: nodes) { $0.minimum(under: proposed) }
+        return effect(insteadOf: present, on: nodes, makeAlerts()) { $0.minimum(under: proposed) }
     }
 
     /// Suspicions that an earlier tuning would have avoided count on neither side.
-    func effect(insteadOf present: PolicyTable, on nodes: [TunedNode], minimum: (TunedNode) -> Double) -> TuningEffect {
+    func effect(
+        insteadOf present: PolicyTable, on nodes: [TunedNode], _ alerts: PastAlerts, minimum: (TunedNode) -> Double
+    ) -> TuningEffect {
         let nodes = nodes.filter { !$0.hasOwnRule }
         return TuningEffect(
-            before: costs(of: nodes) { $0.minimum(under: present) }, after: costs(of: nodes, minimum: minimum),
-            seconds: seconds,
+            before: costs(of: nodes, alerts) { $0.minimum(under: present) },
+            after: costs(of: nodes, alerts, minimum: minimum), seconds: seconds,
             isEstimate: true)
     }
 
-    private func costs(of nodes: [TunedNode], minimum: (TunedNode) -> Double) -> PolicyCosts {
-        var costs = PolicyCosts()
+    private func costs(of nodes: [TunedNode], _ alerts: PastAlerts, minimum: (TunedNode) -> Double) -> PolicyCosts {
+        var minimums: [NodeIdentity: Double] = [:]
         var timeouts: [Double] = []
         for node in nodes {
             let minimum = minimum(node)
-            costs.add(
-                suspicions(of: node.identity), underMinimum: minimum, alertDelay: alertDelay, at: period.upperBound)
+            minimums[node.identity] = minimum
             if let timeout = node.timeout { timeouts.append(max(timeout, minimum)) }
         }
+        var costs = alerts.costs(of: minimums, in: period)
+        if !causesAlerts || nodes.isEmpty { costs.alerts = nil }
         costs.timeoutSeconds = timeouts.median
         return costs
     }

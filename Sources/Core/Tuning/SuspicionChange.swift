@@ -1,33 +1,59 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 
-/// What tuning needs of a transition that begins or ends a suspicion. Durations are seconds.
+/// What tuning and alerts need of an event that begins, confirms, or ends a suspicion. Durations are seconds.
 package enum SuspicionChange: Hashable, Sendable {
     /// The process that sends the node's heartbeats.
     package struct Sender: Hashable, Sendable {
-        let life: UInt32
+        private let incarnation: UInt32
+        /// It is 0 in the events of a quorum.
+        private let life: UInt32
         /// The number of its heartbeats that were lost so far.
         let missing: UInt32
 
-        package init(life: UInt32?, missing: Int64) {
+        package init(incarnation: UInt32, life: UInt32?, missing: Int64) {
+            self.incarnation = incarnation
             self.life = life ?? 0
             self.missing = UInt32(clamping: missing)
         }
+
+        func isSameLife(as other: Sender) -> Bool { incarnation == other.incarnation && life == other.life }
     }
     /// - timeout: The silence after which the node was suspected; nil if a longer timeout would not have changed that.
-    case began(Sender, timeout: Float?)
+    case began(Sender, timeout: Float?, SuspicionGrounds)
+    /// The node's connection has closed, or its failure was reported. That counts after a grace, in nanoseconds.
+    case evidence(grace: Int64)
     /// - wasSentInTime: Whether the node had kept sending, so that the network caused its silence; nil without send times.
     case heard(Sender, wasSentInTime: Bool?)
     /// The node said goodbye, or was paused or forgotten.
     case closed
 
+    /// What a transition to `suspected` says, in either of its forms.
+    private struct Suspecting {
+        let cause: String?
+        let isJob: Bool
+        let wasHeld: Bool
+        let silence: Double
+        let timeout: Double?
+        /// For how long the suspicion has waited for other observers.
+        let inquiry: Double?
+        let graceLeft: Double?
+    }
+
+    /// A pause, a hold, and the detector's own trouble all stop a node's clock. So a silence that has outlasted its timeout by
+    /// more than this factor had such a cause.
+    private static let maxDelayWithoutCause = 1.1
+
     /// Nil for other transitions.
     package init?(_ transition: Transition) {
         let evidence = transition.evidence
-        let sender = Sender(life: transition.life, missing: evidence.missing)
+        let sender = Sender(incarnation: transition.incarnation, life: transition.life, missing: evidence.missing)
         if transition.to == .suspected {
-            let timeout = evidence.hold == nil ? evidence.timeout : evidence.silence
-            self.init(suspecting: sender, cause: evidence.cause?.rawValue, timeout: timeout?.seconds)
+            let facts = Suspecting(
+                cause: evidence.cause?.rawValue, isJob: transition.run != nil, wasHeld: evidence.hold != nil,
+                silence: evidence.silence.seconds, timeout: evidence.timeout?.seconds,
+                inquiry: evidence.peers?.delay.seconds, graceLeft: evidence.graceLeft?.seconds)
+            self.init(suspecting: sender, facts)
         } else {
             guard transition.from == .suspected else { return nil }
             self.init(
@@ -38,10 +64,13 @@ package enum SuspicionChange: Hashable, Sendable {
 
     /// The same for a published event.
     package init?(_ message: TransitionMessage) {
-        let sender = Sender(life: message.life, missing: message.missing)
+        let sender = Sender(incarnation: message.incarnation, life: message.life, missing: message.missing)
         if message.to == .suspected {
-            let timeout = message.hold == nil ? message.threshold.seconds : message.silenceSeconds
-            self.init(suspecting: sender, cause: message.cause, timeout: timeout)
+            let facts = Suspecting(
+                cause: message.cause, isJob: message.isJob, wasHeld: message.hold != nil,
+                silence: message.silenceSeconds, timeout: message.threshold.seconds,
+                inquiry: message.peers?.delaySeconds, graceLeft: message.graceSeconds)
+            self.init(suspecting: sender, facts)
         } else {
             guard message.from == .suspected else { return nil }
             self.init(
@@ -49,14 +78,49 @@ package enum SuspicionChange: Hashable, Sendable {
         }
     }
 
-    private init?(suspecting sender: Sender, cause: String?, timeout: Double?) {
-        guard cause != Evidence.Cause.restored.rawValue else { return nil }
-        let isByTimeout = cause == nil || cause == Evidence.Cause.timeout.rawValue
-        self = .began(sender, timeout: isByTimeout ? timeout.map { Float(min(max(0, $0), 1e9)) } : nil)
+    /// Nil for other notices.
+    init?(_ notice: Notice) {
+        switch notice.code {
+        case .paused: self = .closed
+        case .connectionClosed, .failureReported: self = .evidence(grace: notice.grace ?? 0)
+        default: return nil
+        }
+    }
+
+    /// Nil unless a published notice has further evidence against a suspected node.
+    package init?(evidenceIn meaning: NoticeMeaning) {
+        switch meaning {
+        case .connectionClosed(let grace): self = .evidence(grace: Self.nanoseconds(grace))
+        case .failureReported: self = .evidence(grace: 0)
+        default: return nil
+        }
+    }
+
+    private init?(suspecting sender: Sender, _ facts: Suspecting) {
+        guard facts.cause != Evidence.Cause.restored.rawValue else { return nil }
+        let isByTimeout = facts.cause == nil || facts.cause == Evidence.Cause.timeout.rawValue
+        let timeout = facts.wasHeld ? facts.silence : facts.timeout
+        self = .began(
+            sender, timeout: isByTimeout ? timeout.map { Float(Self.bounded($0)) } : nil,
+            isByTimeout && !facts.isJob ? Self.grounds(ofSilence: facts) : .conclusive)
+    }
+
+    private static func grounds(ofSilence facts: Suspecting) -> SuspicionGrounds {
+        var grounds = SuspicionGrounds(silence: nanoseconds(facts.silence))
+        if let grace = facts.graceLeft { grounds.noteEvidence(atSilence: grounds.silence + nanoseconds(grace)) }
+        let ownSilence = facts.silence - (facts.inquiry ?? 0)
+        if facts.wasHeld || ownSilence > maxDelayWithoutCause * (facts.timeout ?? .infinity) {
+            grounds.noteKnownCause()
+        }
+        return grounds
     }
 
     private init(_ sender: Sender, becoming verdict: Verdict, silence: Double, senderLate: Double?) {
         let isHeard = verdict == .trusted || verdict == .learning
         self = isHeard ? .heard(sender, wasSentInTime: senderLate.map { $0 < silence / 4 }) : .closed
     }
+
+    /// A time in an event may be anything.
+    private static func bounded(_ seconds: Double) -> Double { min(max(0, seconds), 1e9) }
+    private static func nanoseconds(_ seconds: Double) -> Int64 { Int64(saturating: bounded(seconds) * 1e9) }
 }

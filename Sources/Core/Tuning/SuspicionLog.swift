@@ -1,40 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 
-/// One suspicion of a node. Instants are nanoseconds, and durations are seconds.
-struct PastSuspicion: Sendable {
-    enum Ending: Sendable {
-        /// The same process was heard again.
-        case returned(wasSentInTime: Bool)
-        case restarted
-        case closed
-    }
-    let start: Int64
-    let sender: SuspicionChange.Sender
-    /// Nil if a longer timeout would not have delayed it.
-    let timeout: Float?
-    /// Nil while it lasts.
-    var end: (duration: Float, ending: Ending)?
-
-    /// For how long the node would have been suspected if its timeout had been at least `minimum`; nil if not at all.
-    func duration(underMinimum minimum: Double, at now: Int64) -> Double? {
-        let actual = end.map { Double($0.duration) } ?? max(0, now.subtractingSaturated(start).seconds)
-        guard let timeout, minimum > Double(timeout) else { return actual }
-        let rest = actual - (minimum - Double(timeout))
-        return rest > 0 ? rest : nil
-    }
-
-    /// Nil unless the node outlasted its timeout, and came back by itself.
-    var stall: Stall? {
-        guard let timeout, let end, case .returned(let wasSentInTime) = end.ending else { return nil }
-        return Stall(
-            start: start.seconds - Double(timeout), length: Double(timeout + end.duration), wasSentInTime: wasSentInTime
-        )
-    }
-
-    var isRestart: Bool { if case .restarted? = end?.ending { true } else { false } }
-}
-
 /// A process that was suspected, and never heard again.
 package struct Death: Sendable {
     package var node: String
@@ -43,48 +9,31 @@ package struct Death: Sendable {
     package let wasRestarted: Bool
 }
 
-/// A silence of a living node, in seconds.
-struct Stall {
-    let start: Double
-    let length: Double
-    let wasSentInTime: Bool
-}
-
 /// The suspicions of one level, by node. A detector keeps it from its history, and a replay from its events.
 package struct SuspicionLog: Sendable {
-    /// How long a suspicion must last to alert, unless the setting `incidents.after` says otherwise.
-    package static let usualAlertDelay = Duration.seconds(10)
-
+    /// They say which suspicions have alerted.
+    package var waits = AlertWaits()
     private(set) var nodes: [NodeIdentity: [PastSuspicion]] = [:]
     /// Suspicions that began before this instant may have been dropped.
     package private(set) var completeSince = Int64.min
-    /// What the dropped ones cost, with the usual delay of alerts.
+    /// By group.
+    private(set) var earlierStalls: [String: EarlierStalls] = [:]
+    /// What the dropped ones cost.
     private var dropped: [NodeIdentity: PolicyCosts] = [:]
     private var additions = 0
     private let capacity: Int
 
-    /// - Parameter capacity: Beyond so many suspicions, the oldest are dropped. Each takes 32 bytes.
+    /// - Parameter capacity: Beyond so many suspicions, the oldest are dropped. Each takes about 60 bytes.
     package init(capacity: Int = 500_000) { self.capacity = capacity }
 
     package mutating func apply(_ change: SuspicionChange, of node: NodeIdentity, at time: Int64) {
-        let open = nodes[node]?.last.flatMap { $0.end == nil ? $0 : nil }
-        var ending = PastSuspicion.Ending.closed
-        switch change {
-        case .began(let sender, let timeout):
-            // A detector that has lost its events repeats its verdicts.
-            guard open == nil else { return }
-            nodes[node, default: []].append(PastSuspicion(start: time, sender: sender, timeout: timeout))
+        if let last = nodes[node]?.indices.last, nodes[node]?[last].isOver == false {
+            nodes[node]?[last].apply(change, at: time)
+        } else if let new = PastSuspicion(change, at: time) {
+            nodes[node, default: []].append(new)
             additions += 1
             if additions > capacity / 4 { dropExcess() }
-            return
-        case .heard(let sender, let wasSentInTime):
-            let hasLosses = Int64(sender.missing) - Int64(open?.sender.missing ?? 0) > 1
-            ending =
-                sender.life == open?.sender.life ? .returned(wasSentInTime: wasSentInTime ?? hasLosses) : .restarted
-        case .closed: break
         }
-        guard let open, let last = nodes[node]?.indices.last else { return }
-        nodes[node]?[last].end = (Float(max(0, time.subtractingSaturated(open.start).seconds)), ending)
     }
 
     /// Applies an event of a detector whose instants differ from those of the log by `offset`.
@@ -93,15 +42,27 @@ package struct SuspicionLog: Sendable {
         case .transition(let transition) where transition.level == level:
             guard let change = SuspicionChange(transition) else { return }
             apply(change, of: transition.node, at: transition.at.nanoseconds.addingSaturated(offset))
-        case .notice(let notice) where notice.code == .paused:
-            if let node = notice.node { apply(.closed, of: node, at: notice.at.nanoseconds.addingSaturated(offset)) }
+        case .notice(let notice):
+            guard let node = notice.node, let change = SuspicionChange(notice) else { return }
+            apply(change, of: node, at: notice.at.nanoseconds.addingSaturated(offset))
         default: break
         }
     }
 
     package mutating func forget(_ node: NodeIdentity) {
-        nodes[node] = nil
+        keepStalls(among: nodes.removeValue(forKey: node) ?? [], of: node.group)
         dropped[node] = nil
+    }
+
+    /// Adds a stall from before the log's first event.
+    package mutating func noteEarlierStall(inGroup group: String, endingAt time: Int64) {
+        earlierStalls[group, default: EarlierStalls(endingAt: time)].insert(endingAt: time)
+    }
+
+    private mutating func keepStalls(among suspicions: some Sequence<PastSuspicion>, of group: String) {
+        for suspicion in suspicions where suspicion.lengthensWaits {
+            if let end = suspicion.endTime { noteEarlierStall(inGroup: group, endingAt: end) }
+        }
     }
 
     /// Ends all suspicions, because their true ends will not be known.
@@ -112,12 +73,18 @@ package struct SuspicionLog: Sendable {
     /// Drops the suspicions that began before this instant, unless they last.
     package mutating func drop(before time: Int64) {
         completeSince = max(completeSince, time)
+        let alerts = PastAlerts(self, at: time)
         for (node, all) in nodes {
-            let old = all.prefix { $0.start < time && $0.end != nil }
-            guard !old.isEmpty else { continue }
-            dropped[node, default: PolicyCosts()].add(old, alertDelay: Self.usualAlertDelay, at: time)
+            let old = all.prefix { $0.start < time && $0.isOver }
+            guard let last = old.last else { continue }
+            let costs = alerts.costs(of: [node: 0], in: .min...last.start)
+            dropped[node, default: PolicyCosts(alerts: 0)].suspicions += costs.suspicions
+            dropped[node]?.alerts? += costs.alerts ?? 0
+            keepStalls(among: old, of: node.group)
             nodes[node] = Array(all[old.endIndex...])
         }
+        let oldest = time.subtractingSaturated(AlertWaits.stallMemory.nanoseconds)
+        earlierStalls = earlierStalls.filter { $0.value.last(upTo: .max) ?? .min >= oldest }
     }
 
     private mutating func dropExcess() {
@@ -126,14 +93,15 @@ package struct SuspicionLog: Sendable {
         if starts.count > capacity { drop(before: starts.sorted()[starts.count - capacity]) }
     }
 
-    /// - Parameter alertDelay: Nil if this level causes no alerts.
-    package func costs(alertDelay: Duration?, at now: Int64, where isCounted: (NodeIdentity) -> Bool) -> PolicyCosts {
-        var costs = PolicyCosts(alerts: 0)
+    /// - Parameter causesAlerts: Whether alerts follow this level.
+    package func costs(causesAlerts: Bool, at now: Int64, where isCounted: (NodeIdentity) -> Bool) -> PolicyCosts {
+        let counted = nodes.filter { isCounted($0.key) }.mapValues { _ in 0.0 }
+        var costs = PastAlerts(self, at: now).costs(of: counted, in: .min ... .max)
         for (node, earlier) in dropped where isCounted(node) {
             costs.suspicions += earlier.suspicions
             costs.alerts? += earlier.alerts ?? 0
         }
-        costs.add(nodes.filter { isCounted($0.key) }.values.joined(), alertDelay: alertDelay, at: now)
+        if !causesAlerts { costs.alerts = nil }
         return costs
     }
 
@@ -146,7 +114,7 @@ package struct SuspicionLog: Sendable {
                 Death(node: node.description, suspectedAt: $0.start, wasRestarted: true)
             }
             guard let last = all.last else { continue }
-            let isForgotten = if case .closed? = last.end?.ending { !isKnown(node) } else { false }
+            let isForgotten = last.end?.ending == .closed && !isKnown(node)
             if last.end == nil || isForgotten {
                 deaths.append(Death(node: node.description, suspectedAt: last.start, wasRestarted: false))
             }
@@ -160,15 +128,5 @@ package struct SuspicionLog: Sendable {
             (node: $0.key.description, suspicions: $0.value.count + (dropped[$0.key]?.suspicions ?? 0))
         }
         return Array(all.sorted { ($1.suspicions, $0.node) < ($0.suspicions, $1.node) }.prefix(limit))
-    }
-}
-
-extension PolicyCosts {
-    mutating func add(
-        _ past: some Sequence<PastSuspicion>, underMinimum minimum: Double = 0, alertDelay: Duration?, at now: Int64
-    ) {
-        let durations = past.compactMap { $0.duration(underMinimum: minimum, at: now) }
-        suspicions += durations.count
-        alerts = alertDelay.map { delay in (alerts ?? 0) + durations.count { $0 >= delay.nanoseconds.seconds } }
     }
 }

@@ -46,7 +46,7 @@ private struct Fleet {
 
     func advice() throws -> SuggestAnswer {
         let (detector, log) = try run()
-        let past = FleetPast(log, from: 0, to: Int64(seconds * 1e9), alertDelay: .seconds(10))
+        let past = FleetPast(log, from: 0, to: Int64(seconds * 1e9), causesAlerts: true)
         return Advisor.advise(detector.tunedNodes { _ in true }, under: detector.policies, after: past) { _ in true }
     }
 }
@@ -87,7 +87,7 @@ extension PolicyTable {
                 for: try suggestion.node.map { .node(try NodeIdentity(writtenAs: $0)) } ?? .group("g"))
         }
         let after = try fleet.run(under: policies)
-        let costs = after.log.costs(alertDelay: .seconds(10), at: .max) { _ in true }
+        let costs = after.log.costs(causesAlerts: true, at: .max) { _ in true }
         #expect([costs.suspicions, costs.alerts] == [outages, outages], "\(advice.lines(from: "history"))")
         for (old, new) in try zip(
             fleet.run().detector.inspector.allTimeouts(atLevel: 0), after.detector.inspector.allTimeouts(atLevel: 0))

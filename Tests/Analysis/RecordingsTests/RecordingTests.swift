@@ -207,11 +207,11 @@ import Testing
             #expect(!RecordingReader.isRecording(file))
         }
         var bytes = SegmentStart(.specimen()).bytes
-        bytes[8] = 14
+        bytes[8] = 15
         let newer = try scratch.file(holding: bytes)
         #expect(
             throws: RecordingError(
-                path: newer, reason: "unsupported recording format 14: this program reads formats 3 to 13")
+                path: newer, reason: "unsupported recording format 15: this program reads formats 3 to 14")
         ) { try RecordingReader.parts([newer]) }
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()

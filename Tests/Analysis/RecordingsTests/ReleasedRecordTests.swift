@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct `The golden records of releases` {
     private static let releases: [(String, UInt32)] = [
-        ("0.2.0", 5), ("0.3.0", 7), ("0.4.0", 8), ("0.5.0", 10), ("0.6.0", 12),
+        ("0.2.0", 5), ("0.3.0", 7), ("0.4.0", 8), ("0.5.0", 10), ("0.6.0", 12), ("0.7.0", 13),
     ]
 
     private func items(_ entries: [GoldenEntry]) throws -> [RecordingItem] {
@@ -29,8 +29,8 @@ import Testing
         let entries = try GoldenEntry.all(in: "records.txt", of: release)
         var specimens = try DetectorInput.specimens().filter { if case .sharedJob = $0 { format >= 10 } else { true } }
         specimens.removeAll { if case .absence = $0 { format < 12 } else { false } }
-        // These releases pinned only the details of that ping. Without its heartbeat they are no input.
-        specimens.removeAll { if case .ping(let ping, _) = $0 { ping.report == .failed } else { false } }
+        // The earlier releases pinned only the details of that ping. Without its heartbeat they are no input.
+        specimens.removeAll { if case .ping(let ping, _) = $0 { ping.report == .failed && format < 13 } else { false } }
         if format < 8 { specimens = try specimens.compactMap(format == 5 ? \.inFormat5 : \.inFormat7) }
         let inputs = specimens.map(RecordingItem.input)
         let (first, last): (RecordingItem, RecordingItem) = (

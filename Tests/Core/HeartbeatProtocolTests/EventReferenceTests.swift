@@ -40,6 +40,7 @@ import Testing
             evidence: Evidence(
                 phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0))
         transition.run = RunFacts(Job(at: 0), isSuspected: false, successesNeeded: 1, at: 0)
+        transition.evidence.graceLeft = 1
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
         change.failure = "status 503"

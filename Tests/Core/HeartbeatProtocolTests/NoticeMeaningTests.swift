@@ -8,7 +8,7 @@ import Testing
         .restarted(.init(from: 1, to: .max, life: 3, heldSeconds: 0.5)),
         .restarted(.init(from: nil, to: nil, life: nil)),
         .relabelled, .forgotten, .paused(seconds: 2), .paused(seconds: nil), .resumed, .flapping, .runFailed,
-        .runSucceeded,
+        .runSucceeded, .connectionClosed(graceSeconds: 2), .failureReported,
         .hold(.begins), .hold(.omitted), .detectorStarted(awaySeconds: nil), .detectorStarted(awaySeconds: 4),
         .detectorStopped, .detectorPaused(seconds: 1), .detectorPaused(seconds: 1, count: 2),
         .machineSuspended(seconds: 3),
@@ -25,6 +25,7 @@ import Testing
 
     @Test func `is known for the codes of the detector on which other parts act`() {
         let known = Notice.Code.allCases.filter { NoticeMeaning(code: $0.rawValue) != .other(code: $0.rawValue) }
-        #expect(known == [.restarted, .flapping, .paused, .resumed, .runSucceeded])
+        #expect(
+            known == [.restarted, .flapping, .paused, .resumed, .runSucceeded, .connectionClosed, .failureReported])
     }
 }

@@ -111,7 +111,7 @@ import Testing
     }
 
     @Test mutating func `leaves out the nodes that wait longer`() throws {
-        watch.change { $0.ownAfter = [.group("web"): .seconds(600), .node(identity("web/web-5")): .seconds(10)] }
+        watch.change { $0.waits.stated = [.group("web"): .seconds(600), .node(identity("web/web-5")): .seconds(10)] }
         watch.set(watch.nodes(with: "rack", "1"), .suspected, at: 0)
         try watch.restart(at: 300)
         watch.run(to: 599)

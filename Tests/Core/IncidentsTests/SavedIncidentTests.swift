@@ -13,7 +13,7 @@ import Testing
     init() {
         watch.set(
             ["db/db-1", "db/db-2", "db/db-3", "db/db-4", "web/web-1", "web/web-2"], .suspected, at: 0, cause: "timeout")
-        watch.set(["web/web-2"], .trusted, at: 15)
+        watch.set(["web/web-2"], .trusted, at: 15) { $0.from = .suspected }
         watch.pause(["web/web-1"], at: 15, for: 5000)
         watch.notice("state-store-lost", at: 15) { $0.explanation = "Persistence disabled." }
         for time in 15...19 { watch.notice("restarted", about: "web/web-3", at: Double(time)) }
@@ -42,7 +42,8 @@ import Testing
         #expect(watch.tracker.open.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
     }
 
-    @Test(arguments: [1, 2, 3]) mutating func `of an earlier version go on with their ids, and end`(version: Int) throws
+    @Test(arguments: [1, 2, 3, 4]) mutating func `of an earlier version go on with their ids, and end`(version: Int)
+        throws
     {
         let path = GoldenBytes("incidents-version-\(version).txt").path
         try watch.restore(try #require(GoldenEntry.present(at: path)["saved, version \(version)"]))
@@ -61,7 +62,7 @@ import Testing
 
     @Test func `keep their bytes and their JSON`() throws {
         var golden = GoldenBytes("incidents.txt")
-        golden.add("saved, version 4", watch.saved)
+        golden.add("saved, version 5", watch.saved)
         let place = EventPosition(epoch: 1, sequence: 2, previous: 0, at: watch.time)
         golden.add(
             "notice", String(decoding: EventMessage(watch.messages[0].change) { _ in place }.json, as: UTF8.self))

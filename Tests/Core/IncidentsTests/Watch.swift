@@ -86,6 +86,18 @@ struct Watch {
         }
     }
 
+    /// Applies an event of a real detector, which has happened at this instant.
+    mutating func receive(_ event: Event, of levels: [Level], at instant: Instant) {
+        run(to: instant)
+        let message = EventMessage(event, levels: levels) { _, _ in
+            EventPosition(epoch: 1, sequence: 1, previous: 0, at: time)
+        }
+        if case .transition(let transition) = message, transition.level == "suspect" {
+            verdicts["\(transition.group)/\(transition.node)"] = NodeVerdict(transition)
+        }
+        apply(.events([message]))
+    }
+
     mutating func notice(
         _ code: String, about name: String? = nil, at seconds: Double, _ edit: (inout NoticeMessage) -> Void = { _ in }
     ) {

@@ -28,7 +28,10 @@ import Testing
 
     @Test(arguments: [
         ("incidents:\n  level: evct", #"phi.yaml:2: unknown level "evct": did you mean "evict"?"#),
-        ("incidents: {after: 1000d}", #"phi.yaml:1: incidents.after must be a duration from 0s to 30d, found "1000d""#),
+        (
+            "incidents: {after: 1000d}",
+            #"phi.yaml:1: incidents.after must be a duration from 0s to 30d, or auto, found "1000d""#
+        ),
         (
             "incidents:\n  domains:\n    - rack=2",
             #"phi.yaml:3: "rack=2" is not the name of a label: write, for example, [zone, rack]"#

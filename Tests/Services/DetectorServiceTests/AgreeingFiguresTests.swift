@@ -69,7 +69,7 @@ import Testing
             recent: recent, request: WhatIfRequest(policy: policy), level: level, policies: policies, nodes: [],
             now: end)
         return try question.replay().answer(
-            after: FleetPast(SuspicionLog(), from: 0, to: 0, alertDelay: nil), AlertRule(.init()))
+            after: FleetPast(SuspicionLog(), from: 0, to: 0, causesAlerts: false), AlertRule(.init()))
     }
     /// The second file begins while four nodes are suspected.
     private func record(in folder: String) throws {
@@ -78,7 +78,8 @@ import Testing
             var state = BinaryWriter()
             detector.write(to: &state)
             let header = RecordingHeader(
-                createdAt: now.nanoseconds, start: now, wallOffset: 0, program: "test", detector: Self.spec.description)
+                createdAt: now.nanoseconds, start: now, wallOffset: 0, program: "test", detector: Self.spec.description,
+                statedWaits: [.everyone: .seconds(10)])
             return SegmentStart(header, checkpoint: state.bytes)
         }
         let border = start + .milliseconds(35_500)

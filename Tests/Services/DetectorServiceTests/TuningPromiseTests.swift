@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiTestSupport
@@ -14,6 +15,13 @@ private struct TroubledFleet {
     }
     static let seconds = 1200
     static let end = Instant(nanoseconds: Int64(seconds) * 1_000_000_000)
+
+    /// The wait is stated, so that the judge needs no knowledge of stalls. `StallPromiseTests` covers the wait that adapts.
+    static var configuration: ServiceConfiguration {
+        var configuration = ServiceConfiguration()
+        configuration.incidents.waits.stated[.everyone] = .seconds(10)
+        return configuration
+    }
 
     let policies: PolicyTable
     private(set) var troubles: [String: Trouble] = [:]
@@ -96,7 +104,9 @@ private struct TroubledFleet {
                 book.apply($0)
             }
         }
-        return book.past(alertDelay: .seconds(10), at: Timestamp(unixNanoseconds: Self.end.nanoseconds))
+        return book.past(
+            under: Self.configuration.incidents.waits, causesAlerts: true,
+            at: Timestamp(unixNanoseconds: Self.end.nanoseconds))
     }
 
     /// The judge: the numbers of suspicions and of those that lasted ten seconds, as a subscriber would count them.
@@ -181,7 +191,8 @@ private struct TroubledFleet {
                 recent: recent, request: request, level: 0, policies: fleet.policies,
                 nodes: detector.tunedNodes { _ in true }, now: TroubledFleet.end)
             let effect = try #require(
-                try question.replay().answer(after: fleet.past(of: events), AlertRule(.init())).effect)
+                try question.replay().answer(after: fleet.past(of: events), AlertRule(TroubledFleet.configuration))
+                    .effect)
             #expect(effect.isEstimate == (recent == nil))
             expect(effect.before, toBe: TroubledFleet.counts(in: events, of: request.scope), isEstimate: false)
             expect(effect.after, toBe: truth, isEstimate: effect.isEstimate)
@@ -192,11 +203,13 @@ private struct TroubledFleet {
         var log = SuspicionLog(capacity: 8)
         let node = try NodeIdentity(group: "a", name: "b")
         for minute in 0..<100 as Range<Int64> {
-            log.apply(.began(.init(life: 1, missing: 0), timeout: 3), of: node, at: minute * 60_000_000_000)
+            log.apply(
+                .began(.init(incarnation: 1, life: 1, missing: 0), timeout: 3, .conclusive), of: node,
+                at: minute * 60_000_000_000)
             log.apply(.closed, of: node, at: minute * 60_000_000_000 + (minute % 2) * 20_000_000_000)
         }
         #expect(log.completeSince > 85 * 60_000_000_000)
-        #expect(log.costs(alertDelay: .seconds(10), at: .max) { _ in true } == PolicyCosts(suspicions: 100, alerts: 50))
+        #expect(log.costs(causesAlerts: true, at: .max) { _ in true } == PolicyCosts(suspicions: 100, alerts: 50))
     }
 
     @Test func `name a tuned policy that hides a reloaded one`() throws {

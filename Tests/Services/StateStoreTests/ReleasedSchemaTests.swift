@@ -9,7 +9,8 @@ import Testing
 
 @Suite struct `The state schema of a release` {
     private static let releasesWithEventRows = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"]
-    private static let releases = releasesWithEventRows + ["0.6.0"]
+    private static let releasesWithBlocks = ["0.6.0", "0.7.0"]
+    private static let releases = releasesWithEventRows + releasesWithBlocks
     private let events: [StoredEvent] = [
         .transition(1), .notice(2), .notice(3, of: "n1"), .transition(4, of: "ü", to: .left, at: "evict"),
     ]
@@ -29,8 +30,8 @@ import Testing
         return scratch
     }
 
-    @Test func `keeps its blocks of events`() throws {
-        let scratch = try database(of: "0.6.0")
+    @Test(arguments: releasesWithBlocks) func `keeps its blocks of events`(release: String) throws {
+        let scratch = try database(of: release)
         let (store, found) = try scratch.open(at: 5000)
         #expect(found.epoch == 1000 && found.warnings.isEmpty)
         #expect(found.events == events && found.state == events)

@@ -96,7 +96,7 @@ struct QuorumTally: Sendable {
                 ballots[Subject(node: node, level: level)]?.noteLabels(notice.labels, at: detector)
             }
             pass(notice)
-        case .forgotten, .runFailed, .runSucceeded: pass(notice)
+        case .forgotten, .runFailed, .runSucceeded, .connectionClosed, .failureReported: pass(notice)
         case .paused, .resumed: if !isWatched(node) { pass(notice) }
         default: break
         }

@@ -104,6 +104,7 @@ class Explanation(TypedDict, total=False):
     elsewhere: bool
     address: str
     target: str
+    alert: dict[str, Any]
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]

@@ -101,6 +101,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var isElsewhere: Bool?
     /// φ at evenly spaced silences, from 0 to beyond the first level's timeout; nil for a node without φ.
     package var curve: [CurvePoint]?
+    /// Nil if the node is down already, or cannot alert at present.
+    package var alert: AlertOutlook?
 
     package static let verdictLimit = 10
 
@@ -116,7 +118,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target
+        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target, alert
         case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
@@ -129,7 +131,8 @@ extension ExplainAnswer {
     /// The current situation in sentences.
     public var sentences: [String] {
         let reasons = (learned ?? []) + levels.compactMap(\.timeoutReason)
-        return presence + reasons + levels.map(sentence) + circumstances + ballot
+        let outlook = alert.map { [$0.explanation] } ?? []
+        return presence + reasons + levels.map(sentence) + outlook + circumstances + ballot
     }
 
     private var ballot: [String] {

@@ -27,6 +27,7 @@ extension TransitionMessage: JSONObject {
         // Written only for nodes that are probed.
         if failure != nil || Fields.isReading { try fields.field("failure", &failure) }
         try fields.field("from", &from)
+        if graceSeconds != nil || Fields.isReading { try fields.field("grace_seconds", &reports.graceSeconds) }
         try fields.field("group", &group)
         try fields.field("hold", &hold)
         try fields.field("incarnation", &incarnation)

@@ -228,6 +228,8 @@ public struct TransitionMessage: Hashable, Sendable {
     public var samples = 0
     /// Seconds since the node's connection closed; nil if it is not known to be closed.
     public var disconnectedSeconds: Double?
+    /// How long the node still has to connect again, if its timeout has ended before the grace of a closed connection that counts.
+    package var graceSeconds: Double? { reports.graceSeconds }
     /// The hold that delayed the suspicion; nil without one.
     public var hold: Hold?
     /// Heartbeats that arrived in the silence and were discarded; nil without any.
@@ -240,12 +242,13 @@ public struct TransitionMessage: Hashable, Sendable {
     public var explanation = ""
 
     var reports = Reports()
-    /// What the node or its prober said.
+    /// What the node, its prober, or its connection has shown.
     struct Reports: Hashable, Sendable {
         var failure: String?
         /// Nil for other nodes, and in events before version 0.4.
         var isJob: Bool?
         var run: Run?
+        var graceSeconds: Double?
     }
 
     var delays = Delays()
@@ -298,6 +301,7 @@ extension TransitionMessage {
         publishedLateSeconds = publishedLate.nanoseconds.seconds
         samples = evidence.samples
         disconnectedSeconds = evidence.disconnected?.seconds
+        reports.graceSeconds = evidence.graceLeft?.seconds
         hold = evidence.hold.map { held in
             let earlier = (transition.at - held.began).nanoseconds
             return Hold(
@@ -383,6 +387,7 @@ extension NoticeMessage {
                     heldSeconds: restart.held?.seconds))
             numbers["silence_seconds"] = restart.silence.seconds
         }
+        if let grace = notice.grace { meaning = .connectionClosed(graceSeconds: grace.seconds) }
         if let shared = notice.sharedName {
             numbers["senders"] = Double(shared.senders)
             numbers["discarded_share"] = shared.discardedShare

@@ -177,6 +177,9 @@ enum Explanation {
         }
     }
 
+    static let ofLateClosing = "The node was suspected for its silence, and now its connection has closed."
+    static let ofLateFailure = "The node was suspected for its silence, and now its failure was reported."
+
     static func of(_ notice: Notice, level: String?) -> String {
         let node = notice.node.map { "\($0)" } ?? "the node with key \(notice.key)"
         let policy = notice.effectivePolicy.map { "\($0.policy)" } ?? "-"
@@ -212,6 +215,8 @@ enum Explanation {
             return joined("Paused: \(node) is not suspected for \(duration).", reason(notice))
         case .resumed: return joined("The pause of \(node) ended.", presence(notice), reason(notice))
         case .runSucceeded: return ofFirstSuccess
+        case .connectionClosed: return ofLateClosing
+        case .failureReported: return ofLateFailure
         case .intervalChanged, .scheduleAdvised: return notice.finding.map { of($0, about: node) } ?? ""
         }
     }

@@ -14,6 +14,10 @@ package struct NodeNotice: Hashable, Sendable {
         case runFailed(reason: String, output: String? = nil)
         /// The detector's notice `run-succeeded`, which a cluster passes on.
         case runSucceeded
+        /// The detector's notice `connection-closed`, which a cluster passes on.
+        case connectionClosed(graceSeconds: Double)
+        /// The detector's notice `failure-reported`, which a cluster passes on.
+        case failureReported(reason: String?)
         /// A ping had options that the detector cannot use. The text says why.
         case invalidJobOptions(String)
     }
@@ -56,10 +60,25 @@ extension NoticeMessage {
         case .runSucceeded:
             meaning = .runSucceeded
             explanation = Explanation.ofFirstSuccess
+        case .connectionClosed(let grace):
+            meaning = .connectionClosed(graceSeconds: grace)
+            explanation = Explanation.ofLateClosing
+        case .failureReported(let reason):
+            meaning = .failureReported
+            explanation = Explanation.ofLateFailure
+            if let reason { quote(failure: reason) }
         case .invalidJobOptions(let problem):
             code = "invalid-job-options"
             explanation = "A ping of the job counts without its invalid options: \(problem)."
         }
+    }
+}
+
+extension NoticeMessage {
+    /// Adds what a report of a failure has said.
+    package mutating func quote(failure: String) {
+        reason = failure
+        explanation += " " + Explanation.of(failure: failure)
     }
 }
 
@@ -85,6 +104,8 @@ extension NodeNotice {
         case .relabelled: change = .relabelled
         case .forgotten: change = .forgotten
         case .runSucceeded: change = .runSucceeded
+        case .connectionClosed(let grace): change = .connectionClosed(graceSeconds: grace)
+        case .failureReported: change = .failureReported(reason: notice.reason)
         case .runFailed:
             guard let reason = notice.reason else { return nil }
             change = .runFailed(reason: reason, output: notice.output)

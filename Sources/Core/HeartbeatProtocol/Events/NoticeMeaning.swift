@@ -33,6 +33,10 @@ package enum NoticeMeaning: Hashable, Sendable {
     case flapping
     case runFailed
     case runSucceeded
+    /// The connection of a suspected node has closed. That is evidence unless the node is heard within the grace.
+    case connectionClosed(graceSeconds: Double)
+    /// The failure of a suspected node was reported.
+    case failureReported
 
     // About the detector.
     case hold(HoldChange.Phase)
@@ -77,6 +81,8 @@ extension NoticeMeaning {
         case "flapping": self = .flapping
         case "run-failed": self = .runFailed
         case "run-succeeded": self = .runSucceeded
+        case "connection-closed": self = .connectionClosed(graceSeconds: numbers["grace_seconds"] ?? 0)
+        case "failure-reported": self = .failureReported
         case "detector-started": self = .detectorStarted(awaySeconds: numbers["away_seconds"])
         case "detector-stopped": self = .detectorStopped
         case "detector-paused": self = .detectorPaused(seconds: seconds, count: whole("count"))
@@ -117,6 +123,8 @@ extension NoticeMeaning {
         case .flapping: ("flapping", [:])
         case .runFailed: ("run-failed", [:])
         case .runSucceeded: ("run-succeeded", [:])
+        case .connectionClosed(let grace): ("connection-closed", ["grace_seconds": grace])
+        case .failureReported: ("failure-reported", [:])
         case .hold(let phase): (phase.rawValue, [:])
         case .detectorStarted(let seconds): ("detector-started", ["away_seconds": seconds])
         case .detectorStopped: ("detector-stopped", [:])
@@ -156,7 +164,7 @@ extension NoticeMeaning {
     /// Whether a subscriber needs it beside the last verdicts, because no transition says the same.
     package var amendsVerdicts: Bool {
         switch self {
-        case .relabelled, .forgotten, .runFailed, .runSucceeded: true
+        case .relabelled, .forgotten, .runFailed, .runSucceeded, .connectionClosed, .failureReported: true
         default: false
         }
     }

@@ -38,11 +38,13 @@ package struct AvailabilityBook: Sendable {
     /// Nothing is known of earlier times.
     func knownSince(at now: Int64) -> Int64 { max(0, min(now, max(horizon, now.subtractingSaturated(maxAge)))) }
 
-    /// - Parameter alertDelay: Nil if alerts do not follow the first level.
-    package func past(alertDelay: Duration?, at now: Timestamp) -> FleetPast {
+    /// - Parameter causesAlerts: Whether alerts follow the first level.
+    package func past(under waits: AlertWaits, causesAlerts: Bool, at now: Timestamp) -> FleetPast {
         let now = max(0, now.unixNanoseconds)
         let start = max(knownSince(at: now), now - FleetPast.maxPeriod.nanoseconds)
-        return FleetPast(suspicions, from: start, to: now, alertDelay: alertDelay)
+        var log = suspicions
+        log.waits = waits
+        return FleetPast(log, from: start, to: now, causesAlerts: causesAlerts)
     }
 
     func index(ofLevel name: String) -> UInt8? {
@@ -68,6 +70,7 @@ package struct AvailabilityBook: Sendable {
             if held > 0 { noteHeldOutage(of: node, since: incarnation, for: held, before: time) }
             if nodes[node] == nil { missing.noteRestart(of: node, from: incarnation) }
             if let labels = event.labels { nodes[node]?.labels = labels }
+        case .evidence(let change, let node): suspicions.apply(change, of: node, at: time)
         case .paused(let node, let length):
             suspicions.apply(.closed, of: node, at: time)
             nodes[node, default: NodeTimeline()].pauses.remove(from: time)

@@ -31,6 +31,7 @@ package struct AvailabilityEvent: Hashable, Sendable {
         case restarted(NodeIdentity, oldIncarnation: UInt32, held: Int64 = 0)
         /// An operator has forgotten a node that the detector had dropped.
         case forgotten(NodeIdentity)
+        case evidence(SuspicionChange, against: NodeIdentity)
         case paused(NodeIdentity, for: Int64)
         case resumed(NodeIdentity)
         /// The detector started, so long after the last sign of life of its earlier run.
@@ -122,6 +123,8 @@ extension AvailabilityEvent.Content {
             case (.forgotten, let node?): .forgotten(node)
             case (.paused(let seconds), let node?): .paused(node, for: seconds.map(time) ?? .max)
             case (.resumed, let node?): .resumed(node)
+            case (.connectionClosed, let node?), (.failureReported, let node?):
+                SuspicionChange(evidenceIn: notice.meaning).map { .evidence($0, against: node) } ?? .other
             case (.detectorStarted(let seconds), _): .started(away: seconds.map(time))
             case (.detectorStopped, _): .blind(.stopped)
             // The sum of a minute's further pauses does not say when they were.

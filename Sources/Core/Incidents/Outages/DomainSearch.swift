@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiCMath
+import PhiTuning
 
 /// Finds the domains that explain nodes which failed at about the same time.
 ///
@@ -12,7 +13,7 @@ import PhiCMath
 ///
 /// It takes time in proportion to the failed nodes and their labels, whatever the size of the fleet.
 struct DomainSearch {
-    static let minNodes = 3
+    static let minNodes = AlertWaits.minNodesOfDomain
     /// Fewer nodes that have nothing in common are no outage of the whole fleet.
     static let minNodesOfFleet = 10
     /// The most racks, or other whole domains, that get an incident each instead of a wider domain that has exceptions.

@@ -61,6 +61,9 @@ struct OutageReport {
                 let last = fleet[root].failure.map { "; its last failure: \($0)" } ?? ""
                 return "\(identity) is flapping: \(run ?? "it keeps failing and coming back" + last)"
             }
+            if fleet[root].isBackFromCrash {
+                return "\(identity) was down: its heartbeats stopped, and it has restarted"
+            }
             return "\(identity) is down: \(run ?? fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
         case .domain(let key):
             let state = isFlapping ? "flapping" : "down"

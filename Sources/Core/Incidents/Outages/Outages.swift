@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTuning
 
 /// Gives each node that is down the incident of its cause.
 ///
@@ -12,7 +13,8 @@ import PhiAccrual
 /// 2. Then the node joins an open outage that explains it: that of its parent, or of one of its domains. An outage
 ///    explains no node that has outlived it, so that an old incident cannot hide a new failure.
 /// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
-///    wait a little longer. A node that nothing explains gets its own outage.
+///    wait a little longer. A node that nothing explains gets its own outage, unless `AlertWaits` says that its silence may still
+///    be a stall.
 /// 4. Silence is no evidence against a node while its cause is down. So after a repair each node gets its own timeout again.
 ///    Only then does it need a cause of its own, by the rules 2 and 3. Cron does not repeat a run, so a job gets that time
 ///    only if it runs again soon.
@@ -27,18 +29,8 @@ struct Outages: Sendable {
     /// How soon nodes that wait for their domain are examined again.
     private static let retryInterval = Duration.milliseconds(250)
 
-    /// A suspicion that has no outage yet, or that can still become part of a wider one.
-    private struct Recent {
-        let suspectedAt: Instant
-        /// When the first missing heartbeat was expected; nil if a repair cannot excuse the silence.
-        var expectedAt: Instant?
-        var due: Instant
-        /// For how long after `due` it can become part of a wider outage.
-        let together: Duration
-    }
-
     var table = OutageTable()
-    private var recent: [Slot: Recent] = [:]
+    private var recent: [Slot: RecentSuspicion] = [:]
     private var dueTimers = Timers<Slot>()
     private var due: [Slot] = []
     /// When the remaining members of outages whose cause is gone have had their time.
@@ -67,8 +59,9 @@ struct Outages: Sendable {
             fleet.waits[slot] = now + wait
             newWaits.append(slot)
         }
-        recent[slot] = Recent(
-            suspectedAt: now, expectedAt: verdict.isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
+        recent[slot] = RecentSuspicion(
+            suspectedAt: now, silence: verdict.silence,
+            expectedAt: verdict.isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
             together: Self.timeTogether(after: verdict.silence))
         dueTimers[slot] = due
     }
@@ -85,8 +78,9 @@ struct Outages: Sendable {
         guard table.restore(outage) else { return false }
         if let root = outage.root(in: fleet), let onset = fleet.onsets[root] {
             let suspectedAt = min(moment.now, moment.instant(of: onset.time))
-            recent[root] = Recent(
-                suspectedAt: suspectedAt, due: suspectedAt + settings.after(for: fleet[root].identity),
+            recent[root] = RecentSuspicion(
+                suspectedAt: suspectedAt, silence: onset.silence,
+                due: suspectedAt + settings.after(for: fleet[root].identity),
                 together: Self.timeTogether(after: onset.silence))
         }
         return true
@@ -136,8 +130,9 @@ struct Outages: Sendable {
     mutating func change(_ new: IncidentSettings, in fleet: inout Fleet) {
         let old = exchange(&settings, with: new)
         for (slot, suspicion) in recent.sorted(by: { $0.key < $1.key }) where !contains(slot) {
-            let wait = new.after(for: fleet[slot].identity)
-            guard wait != old.after(for: fleet[slot].identity) else { continue }
+            let node = fleet[slot].identity
+            guard new.waits.stated(for: node) != old.waits.stated(for: node) else { continue }
+            let wait = new.after(for: node)
             fleet.waits[slot] = wait > new.after ? suspicion.suspectedAt + wait : nil
             setDue(slot, suspicion.suspectedAt + wait)
         }
@@ -146,6 +141,21 @@ struct Outages: Sendable {
     private mutating func setDue(_ slot: Slot, _ instant: Instant) {
         recent[slot]?.due = instant
         dueTimers[slot] = instant
+    }
+
+    // MARK: Stalls
+
+    /// There is new evidence against a node that has no outage yet.
+    mutating func reconsiderWait(of slot: Slot) {
+        if let suspicion = recent[slot] { dueTimers[slot] = suspicion.due }
+    }
+
+    mutating func endWait(of slot: Slot, at now: Instant) { setDue(slot, min(now, recent[slot]?.due ?? now)) }
+
+    /// Whether the node would have an outage by now, if its group had no stalls.
+    func isSparedAsStall(_ slot: Slot, in fleet: Fleet, at moment: Moment) -> Bool {
+        guard !contains(slot), let suspicion = recent[slot] else { return false }
+        return suspicion.isSparedAsStall(fleet[slot].identity, fleet.silences, settings.waits, at: moment)
     }
 
     // MARK: Time
@@ -162,7 +172,7 @@ struct Outages: Sendable {
             setDue(slot, min(end, due))
         }
         while let slot = dueTimers.popDue(at: now) { due.append(slot) }
-        if !due.isEmpty, now >= nextSearch { placeDueNodes(in: fleet, at: now) }
+        if !due.isEmpty, now >= nextSearch { placeDueNodes(in: fleet, at: moment) }
         while let cause = repairTimers.popDue(at: now) { releaseStragglers(of: cause, in: fleet, at: now) }
         return exchange(&newMembers, with: [])
     }
@@ -180,7 +190,8 @@ struct Outages: Sendable {
 
     // MARK: Finding causes
 
-    private mutating func placeDueNodes(in fleet: Fleet, at now: Instant) {
+    private mutating func placeDueNodes(in fleet: Fleet, at moment: Moment) {
+        let now = moment.now
         let dueNodes = exchange(&due, with: []).filter { !contains($0) && recent[$0].map { $0.due <= now } == true }
         guard !dueNodes.isEmpty else { return }
         recent = recent.filter { !contains($0.key) || now < $0.value.due + $0.value.together }
@@ -194,10 +205,14 @@ struct Outages: Sendable {
                 waiting.append(slot)
             }
         }
-        let roots = roots(of: waiting, in: fleet)
-        let postponed = openDomains(for: roots, besides: failing, in: fleet, at: now)
-        place(roots.map(\.root).filter { !postponed.contains($0) }, in: fleet, at: now)
-        for slot in waiting where !contains(slot) { dueTimers[slot] = now + Self.retryInterval }
+        let postponed = openDomains(for: roots(of: waiting, in: fleet), besides: failing, in: fleet, at: now)
+        var stalling: [Slot: Instant] = [:]
+        for slot in waiting where !postponed.contains(slot) && !fleet.isDownWithFamily(slot) {
+            stalling[slot] = recent[slot]?.endOfStall(fleet[slot].identity, fleet.silences, settings.waits, at: moment)
+        }
+        let overdue = roots(of: waiting.filter { stalling[$0] == nil }, in: fleet)
+        place(overdue.map(\.root).filter { !postponed.contains($0) }, in: fleet, at: now)
+        for slot in waiting where !contains(slot) { dueTimers[slot] = stalling[slot] ?? now + Self.retryInterval }
     }
 
     /// If a heartbeat was due while the node's parent or domain was down, the node gets its own timeout from the repair. This

@@ -133,6 +133,7 @@ extension Detector {
         let node = nodes[slot]
         nodes[verdictsOf: slot].noteFailure(at: now)
         guard !node.isPaused else { return nodes.coldStates[slot].wasAwayInPause = true }
+        nodes.emitEvidence(.failureReported, slot, at: now, into: &events)
         // A node that was not expected is missed from now on, and its retention begins now.
         let wasAwaited = node.flags.contains(.kept) || node.state.isSuspectedAnywhere && nodes.followsJob(slot)
         let isUnknown = node.state.phase == .new && !wasAwaited

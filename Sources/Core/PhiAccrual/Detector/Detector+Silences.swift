@@ -39,11 +39,10 @@ extension Detector {
         clocks.ignore(from: start, to: end)
     }
 
-    package mutating func close(_ connection: ClosedConnection, at now: Instant) {
+    package mutating func close(_ connection: ClosedConnection, at now: Instant, into events: inout [Event]) {
         let disturbedUntil = learner.disturbedUntil
         let decision = closings.judge(connection, in: &nodes, clocks: clocks, disturbedUntil: disturbedUntil, at: now)
-        for slot in decision.explained { clocks.closingExplained(slot, in: nodes, at: now) }
-        if let grace = decision.grace { clocks.closed(grace.slot, grace: grace.length, in: nodes, at: now) }
+        decision.apply(to: &clocks, in: &nodes, at: now, into: &events)
     }
 
     /// Pauses a node, or changes its pause. Returns false if the node is unknown.

@@ -127,7 +127,8 @@ struct ReplayCommand: ParsableCommand {
         try profile?.validate(for: stated)
         let needsLevels = recorded != nil && (!isExact || policy != nil)
         let levels = try (needsLevels ? CheckpointSummary.first(of: trace)?.levels : nil) ?? Level.standard(for: stated)
-        let question = try question(trying: policy, about: levels)
+        var question = try question(trying: policy, about: levels)
+        if input.isRecording { question.waits.stated = try RecordingReader.lastHeader(of: [trace]).statedWaits }
         let tried = try Parsing.explained {
             try question.edit?.applied(in: PolicyTable(levels: levels), to: .everyone, level: question.level)
         }

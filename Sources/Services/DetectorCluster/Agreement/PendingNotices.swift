@@ -45,6 +45,7 @@ struct PendingNotices: Sendable {
             guard let own = table[own: notice.node] else { return false }
             return notice.change == .relabelled && own.labels != notice.labels
                 || notice.change == .runSucceeded && own.transitions[0]?.to == .suspected
+                || notice.confirmsSuspicion && own.transitions[0]?.to != .suspected
         }
     }
 
@@ -59,7 +60,15 @@ extension NodeNotice {
         switch change {
         case .relabelled: self
         case .runFailed(let reason, _): NodeNotice(.runFailed(reason: reason), node)
+        case .connectionClosed: NodeNotice(.connectionClosed(graceSeconds: 0), node)
         default: NodeNotice(change, node)
+        }
+    }
+
+    fileprivate var confirmsSuspicion: Bool {
+        switch change {
+        case .connectionClosed, .failureReported: true
+        default: false
         }
     }
 }

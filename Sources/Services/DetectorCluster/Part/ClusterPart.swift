@@ -224,7 +224,7 @@ struct ClusterPart: Sendable {
             effects.journal.append(.incompletePast)
             incidents.pass(past: copy.events.filter { $0.revision ?? 0 > known }.map(\.message), into: &effects)
         }
-        if isFirst { effects.incidents.append(.incidentsOfOthers(copy.incidents, time)) }
+        effects.incidents.append(.incidentsOfOthers(copy.incidents, time))
         let state = copy.events.presentState(withAmendments: true).map(\.message)
         let restoredUpTo = isRestored ? ClusterEvent.lastSequence(of: view.definition.revision) : 0
         member.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)

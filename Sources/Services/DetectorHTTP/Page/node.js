@@ -48,7 +48,7 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere, address, target }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target, alert }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
@@ -68,7 +68,7 @@ function facts({ node, levels: [first], job: runs, elsewhere, address, target })
     first.threshold_seconds != null && `${target ? 'Without any answer, it is suspected after' : 'Its timeout is'} ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
   ];
-  return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats)].filter(Boolean).join(' ');
+  return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats), alert?.explanation].filter(Boolean).join(' ');
 }
 
 /** Asks again only after a further suspicion or another policy. The page does without the suggestion if the request fails. */

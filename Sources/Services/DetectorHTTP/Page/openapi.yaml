@@ -831,6 +831,16 @@ components:
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
         job: {$ref: "#/components/schemas/Job"}
+        alert:
+          type: object
+          description: When an alert would come. Absent if the node is down, paused, or gone
+          required: [wait_seconds, reason, explanation]
+          properties:
+            wait_seconds: {type: number, description: From the suspicion to the alert}
+            reason: {enum: [default, stated, stalls]}
+            seconds_left: {type: number, description: Only while the node is suspected}
+            last_stall: {$ref: "#/components/schemas/Time"}
+            explanation: {type: string}
         down: {type: boolean, description: Whether an incident says that the node is down}
         has_earlier_arrivals:
           type: boolean

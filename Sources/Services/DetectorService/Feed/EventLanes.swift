@@ -179,9 +179,16 @@ extension EventLanes.PendingEvent {
             log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset)))
         }
         if event.subject != nil { message.labels = labels }
-        guard let failure, case .transition(var change) = message, change.to == .suspected else { return message }
-        change.quote(failure: failure)
-        return .transition(change)
+        guard let failure else { return message }
+        switch message {
+        case .transition(var change) where change.to == .suspected:
+            change.quote(failure: failure)
+            return .transition(change)
+        case .notice(var notice) where notice.meaning == .failureReported:
+            notice.quote(failure: failure)
+            return .notice(notice)
+        default: return message
+        }
     }
 }
 
@@ -189,7 +196,10 @@ extension Event {
     /// Whether it is a verdict, or changes what is stored of a node, so that it must keep its place among the node's verdicts.
     var isUrgent: Bool {
         guard case .notice(let notice) = self else { return true }
-        return notice.code == .restarted || notice.code == .paused || notice.code == .resumed
+        switch notice.code {
+        case .restarted, .paused, .resumed, .connectionClosed, .failureReported: return true
+        default: return false
+        }
     }
 
     /// Whether a new node was heard or trusted for the first time.

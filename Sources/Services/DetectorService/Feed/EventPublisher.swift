@@ -173,7 +173,7 @@ struct EventPublisher: ~Copyable {
             read(
                 FeedState(
                     log: log, verdicts: verdicts, levels: levels, mistakes: counter.recentMistakes,
-                    incidents: worst, sources: sources))
+                    incidents: worst, downNodes: links.downNodes, sources: sources))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         case .past(let question, let sink): incidents.link.availability.ask(question, to: sink)

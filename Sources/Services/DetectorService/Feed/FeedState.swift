@@ -9,6 +9,7 @@ struct FeedState: ~Copyable {
     let levels: [Level]
     let mistakes: MistakeCount
     let incidents: OpenIncidents
+    let downNodes: DownNodes
     /// Asking costs time in proportion to the alerts, so only an overview does it.
     let sources: ProblemSources
 
@@ -22,6 +23,7 @@ struct FeedState: ~Copyable {
             answer.levels[index].since = answer.node.levels[answer.levels[index].name]?.since
         }
         answer.verdicts = verdicts.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
+        answer.alert = downNodes.outlook(of: identity, explainedBy: answer)
         guard answer.failure == nil, answer.job == nil else { return }
         // A program that has died does not repeat its reason after a restart of the detector.
         for case .transition(let change) in answer.verdicts where change.level == answer.levels.first?.name {

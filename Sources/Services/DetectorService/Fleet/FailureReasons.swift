@@ -39,7 +39,7 @@ struct FailureReasons: Sendable {
         return now - arrival < .seconds(30) ? time : nil
     }
 
-    /// Those of the suspicions among these events.
+    /// Those of the suspicions and the reported failures among these events.
     func texts(for events: [Event]) -> [NodeIdentity: String] {
         var texts: [NodeIdentity: String] = [:]
         guard !reasons.isEmpty else { return texts }
@@ -48,6 +48,9 @@ struct FailureReasons: Sendable {
             let span = transition.evidence.cause == .failureReported ? max(silence, Self.lead) : silence
             texts[transition.node] = text(
                 of: transition.node, after: transition.from == .new ? nil : transition.at - span)
+        }
+        for case .notice(let notice) in events where notice.code == .failureReported {
+            if let node = notice.node { texts[node] = text(beforeReportOf: node, at: notice.at) ?? texts[node] }
         }
         return texts
     }

@@ -4,6 +4,7 @@ import PhiEventLoop
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiPlatform
+import PhiTuning
 import PhiZeroMQ
 
 /// The thread that keeps the `AvailabilityBook`, and answers requests about the past from it. It has a low priority, and no other
@@ -100,7 +101,8 @@ struct AvailabilityLoop: ~Copyable {
             answer.isMemoryOnly = store.map { $0.loss != nil } ?? true
             return try WireJSON.encode(answer)
         case .tuning(let answer):
-            return try answer(book.past(alertDelay: alertRule.delay(at: firstLevel), at: now), alertRule)
+            let past = book.past(under: alertRule.waits, causesAlerts: alertRule.level == firstLevel, at: now)
+            return try answer(past, alertRule)
         case .pastIncidents(let cursor, let limit, let present):
             var answer = try WireJSON.decode(IncidentsAnswer.self, from: present)
             (answer.closed, answer.next) = book.incidents.page(before: cursor, limit: limit)
@@ -112,15 +114,12 @@ struct AvailabilityLoop: ~Copyable {
 /// Which suspicions cause an alert.
 struct AlertRule: Sendable {
     let level: String
-    private let after: Duration
+    let waits: AlertWaits
 
     init(_ configuration: ServiceConfiguration) {
         level = configuration.levelOfIncidents
-        after = configuration.incidents.after
+        waits = configuration.incidents.waits
     }
-
-    /// How long a suspicion at this level must last; nil if it causes no alert.
-    func delay(at level: String) -> Duration? { level == self.level ? after : nil }
 }
 
 extension ServiceConfiguration {

@@ -61,9 +61,7 @@ struct DetectorIncidentHost: IncidentHost {
     func requestSnapshot() {
         guard cluster == nil else { return }
         links.publisher.put(
-            .reading { [link, firstLevel] feed in
-                link.put(.snapshot(VerdictSnapshot(of: feed.log, firstLevel: firstLevel)))
-            })
+            .reading { [link, firstLevel] feed in link.put(snapshotOf: feed.log, firstLevel: firstLevel) })
     }
 
     /// A kill may have come between an operator's request about a dropped node and the next save of the incidents.
@@ -99,6 +97,8 @@ struct DetectorIncidentHost: IncidentHost {
     }
 
     func note(droppedNodes: [DroppedNode]) { links.downNodes.replace(dropped: droppedNodes) }
+
+    func note(_ forecast: AlertForecast) { links.downNodes.forecast.withLock { $0 = forecast } }
 
     func warn(_ sentence: String) { links.logger.warning("\(sentence)") }
 }

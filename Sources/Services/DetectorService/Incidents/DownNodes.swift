@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
+import PhiIncidents
 import Synchronization
 
 /// The nodes that incidents call down, for the detector loop. So the page, `forget`, and `pause` mean the same nodes as the alerts.
@@ -11,12 +12,20 @@ final class DownNodes: Sendable {
     let replaced = Mutex<Set<NodeIdentity>>([])
     /// What a person could set to be paged less.
     let advice = Mutex<[String]>([])
+    /// When the other nodes would be called down.
+    let forecast = Mutex(AlertForecast())
     /// From the detector loop: by group, a summary of the runs of which people must be told that their result is unknown.
     let unknownRuns = Mutex<[String: String]>([:])
 
     var keys: Set<NodeKey> { downKeys.withLock { $0 } }
     /// Those that the detector no longer watches.
     var dropped: [NodeIdentity: DroppedNode] { droppedNodes.withLock { $0 } }
+
+    /// Nil if the node is down already.
+    func outlook(of node: NodeIdentity, explainedBy answer: ExplainAnswer) -> AlertOutlook? {
+        guard !keys.contains(NodeKey(of: node)) else { return nil }
+        return forecast.withLock { $0 }.outlook(of: node, explainedBy: answer)
+    }
 
     func replace(down keys: Set<NodeKey>) { _ = downKeys.withLock { exchange(&$0, with: keys) } }
 

@@ -20,6 +20,12 @@ final class IncidentLink: Sendable {
 
     func put(_ input: IncidentTracker.Input) { inputs.put(.tracker(input)) }
 
+    /// A snapshot has only transitions, so the notices with later evidence against the suspected nodes follow it.
+    func put(snapshotOf log: EventLog, firstLevel: String) {
+        put(.snapshot(VerdictSnapshot(of: log, firstLevel: firstLevel)))
+        put(.missedEvents(log.laterEvidence(againstNodesSuspectedAt: firstLevel)))
+    }
+
     func put(_ beacon: Beacon, at now: Instant) {
         report.note(beacon, at: now)
         put(.beacon(beacon))

@@ -41,9 +41,7 @@ struct IncidentService: Sendable {
             let link = try IncidentLink(notifier, report, cluster: cluster)
             let host = DetectorIncidentHost(
                 link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
-            if cluster == nil {
-                link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel)))
-            }
+            if cluster == nil { link.put(snapshotOf: log, firstLevel: host.firstLevel) }
             link.put(.pauses(pauses, Timestamp(unixNanoseconds: links.clocks.wall())))
             threads.append(
                 try SocketThread(name: "phi-incidents") {

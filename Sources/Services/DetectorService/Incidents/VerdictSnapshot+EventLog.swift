@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiStateStore
+import PhiTuning
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.
@@ -32,5 +33,19 @@ extension VerdictSnapshot {
     /// To search the bytes is much faster than to parse them.
     private static func isAboutJob(_ event: StoredEvent) -> Bool {
         event.json(after: #""job":true"#) != nil
+    }
+}
+
+extension EventLog {
+    /// The notices that say that the connection of a node closed, or that its failure was reported, during its present suspicion.
+    func laterEvidence(againstNodesSuspectedAt level: String) -> [EventMessage] {
+        recentEvents(since: 0, limit: .max).compactMap { packed in
+            guard packed.verdict == nil, case (_, let group?, let node?) = packed.names,
+                let last = lastTransition(on: FeedTopic(level: level, group: group, node: node)),
+                last.verdict == .suspected, last.sequence < packed.sequence,
+                case .notice(let notice)? = try? EventMessage(packed.unpacked)
+            else { return nil }
+            return SuspicionChange(evidenceIn: notice.meaning) == nil ? nil : .notice(notice)
+        }
     }
 }

@@ -58,7 +58,7 @@ struct DetectorLoopStart: ModelVisitor {
         fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
-        var recording = LoopRecording(session)
+        var recording = LoopRecording(session, waits: configuration.incidents.waits)
         try recording.startUnlessDiskIsFull(&fleet, links)
         for node in access.nodesAwaitingNetwork(at: bound) where fleet.detector.trusts(NodeKey(of: node)) {
             fleet.apply(.absence(NodeKey(of: node), for: OwnAddresses.grace, at: clocks.now))

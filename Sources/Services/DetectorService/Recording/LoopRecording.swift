@@ -3,6 +3,7 @@ import PhiBinaryCoding
 import PhiConfiguration
 import PhiHeartbeatProtocol
 import PhiRecordings
+import PhiTuning
 
 /// Where the service records, and how its recordings name their writer.
 struct RecordingSession: Sendable {
@@ -20,9 +21,16 @@ struct RecordingSession: Sendable {
 /// Passes the inputs of the detector to a recorder, while the service records.
 struct LoopRecording {
     let session: RecordingSession
+    /// The header of each file has them, so a change begins a new file.
+    var waits: AlertWaits
+    private var waitsOfFile: AlertWaits
     private var recorder: Recorder?
 
-    init(_ session: RecordingSession) { self.session = session }
+    init(_ session: RecordingSession, waits: AlertWaits) {
+        self.session = session
+        self.waits = waits
+        waitsOfFile = waits
+    }
 
     mutating func start<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) throws {
         guard let bounds = session.bounds else { return }
@@ -59,7 +67,7 @@ struct LoopRecording {
         if let reason = recorder.failure {
             stop(&fleet)
             report(failure: reason, links, at: now)
-        } else if recorder.wantsBeginning, !fleet.detector.isChangingPolicies {
+        } else if recorder.wantsBeginning || waits != waitsOfFile, !fleet.detector.isChangingPolicies {
             recorder.begin(makeSegmentHeader(of: fleet, at: now))
         }
     }
@@ -87,12 +95,13 @@ struct LoopRecording {
     }
 
     /// Makes the beginning of a file. Copies the detector at once; the returned closure encodes it.
-    private func makeSegmentHeader<Model>(of fleet: borrowing WatchedFleet<Model>, at now: Instant)
+    private mutating func makeSegmentHeader<Model>(of fleet: borrowing WatchedFleet<Model>, at now: Instant)
         -> @Sendable () -> SegmentStart
     {
+        waitsOfFile = waits
         let header = RecordingHeader(
             createdAt: now.nanoseconds.addingSaturated(fleet.wallOffset), start: now, wallOffset: fleet.wallOffset,
-            program: RecordingSession.program, detector: session.detector)
+            program: RecordingSession.program, detector: session.detector, statedWaits: waits.stated)
         let detector = fleet.detector
         return {
             var checkpoint = BinaryWriter()

@@ -61,7 +61,9 @@ struct RequestHandler {
         _ recording: inout LoopRecording, at now: Instant
     ) -> EventPublisherInput? {
         switch request {
-        case .reload(let reload): apply(reload, to: &fleet, at: now)
+        case .reload(let reload):
+            apply(reload, to: &fleet, at: now)
+            recording.waits = reload.configuration.incidents.waits
         case .overview(var survey):
             survey.downNodes = links.downNodes.keys
             longRequests.append(survey)

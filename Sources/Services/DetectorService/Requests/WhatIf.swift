@@ -134,9 +134,14 @@ struct WhatIfTrial: Sendable {
                 "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
                     + "record them with --record DIR, and use 'phi replay DIR --policy \(replayed.after.policy)'")
         }
+        let earlierStalls = past.timesSinceStalls(ignoring: Int64(saturating: replayed.seconds * 1e9))
         func costs(_ run: WhatIfResult) -> PolicyCosts {
-            var costs = run.tally.suspicions.costs(
-                alertDelay: alerts.delay(at: replayed.level), at: end.nanoseconds, where: isChanged)
+            var log = run.tally.suspicions
+            log.waits = alerts.waits
+            for (group, age) in earlierStalls {
+                log.noteEarlierStall(inGroup: group, endingAt: end.nanoseconds.subtractingSaturated(age))
+            }
+            var costs = log.costs(causesAlerts: replayed.level == alerts.level, at: end.nanoseconds, where: isChanged)
             costs.timeoutSeconds = run.quality.medianTimeout
             return costs
         }

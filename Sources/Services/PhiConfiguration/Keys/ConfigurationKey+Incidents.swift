@@ -6,11 +6,11 @@ extension ConfigurationKey {
         "incidents",
         .mapping([
             .init(
-                "incidents.after",
-                .text(
-                    \.incidents.after, expected: "a duration from 0s to 30d",
-                    parse: ValueCodec.wait, notation: \.notation),
-                meaning: "How long a node must stay suspected, or a group below `min_trusted`, until an incident opens."
+                "incidents.after", .generalWait,
+                meaning: """
+                    How long a node must stay suspected, or a group below `min_trusted`, until an incident opens. `auto`: 10s, \
+                    but [a minute of mere silence](../explanation/incidents.md#a-node-stalls) in a group whose nodes stall.
+                    """
             ),
             .init(
                 "incidents.level",
@@ -40,6 +40,10 @@ extension ValueCodec {
         guard time >= .zero, time <= .seconds(30 * 86_400) else { throw Unexpected() }
         return time
     }
+
+    fileprivate static let generalWait = automatic(
+        \.incidents.waits.stated[.everyone], expected: "a duration from 0s to 30d, or auto", parse: wait,
+        notation: \.notation)
 
     fileprivate static let domains = ValueCodec(
         parse: { builder, value, path in
@@ -109,7 +113,7 @@ extension ConfigurationBuilder {
             guard let time = try? ValueCodec.wait(text) else {
                 return builder.report(value, "\(path).after", expected: expected)
             }
-            builder.configuration.incidents.ownAfter[scope] = time
+            builder.configuration.incidents.waits.stated[scope] = time
             builder.incidentSettings[scope, default: [:]]["incidents"] = ("{after: \(time.notation)}", value.location)
         }
     }

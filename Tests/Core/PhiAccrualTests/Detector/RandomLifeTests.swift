@@ -72,7 +72,7 @@ import Testing
                 == Set(Notice.Code.allCases).subtracting(
                     [
                         .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed,
-                        .intervalChanged, .scheduleAdvised, .runSucceeded,
+                        .intervalChanged, .scheduleAdvised, .runSucceeded, .connectionClosed, .failureReported,
                     ]))
         #expect(
             heartbeatCounts

@@ -42,7 +42,7 @@ struct RandomRequests {
                 level: Int.random(in: policies.levels.indices, using: &random),
                 from: Origin(.tune, for: scopes[Int.random(in: 0..<3, using: &random)]))
             watch.detector.apply(policies, at: instant, into: &events)
-        case ..<0.09: watch.detector.close(ClosedConnection(nodes: [key]), at: instant)
+        case ..<0.09: watch.close(ClosedConnection(nodes: [key]), at: instant)
         case ..<0.10: watch.detector.ignoreSilence(from: instant, to: instant + .milliseconds(500))
         case ..<0.105: restart(&watch, emitted: emitted, at: instant, into: &events)
         default: break

@@ -76,7 +76,7 @@ extension SystemTests {
             damping: off  # default
             trust_again_after: 1  # default
             incidents:
-              after: 10s  # default
+              after: auto  # default
               level: auto  # default
               domains: auto  # default
               scope: auto  # default

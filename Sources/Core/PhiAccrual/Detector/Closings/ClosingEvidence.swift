@@ -10,6 +10,20 @@ struct ClosingEvidence: Sendable {
         var explained: [Int] = []
         /// The node against which this closing is evidence, and the time that it has to connect again.
         var grace: (slot: Int, length: Duration)?
+
+        /// A node that is suspected already keeps its deadlines, and a notice tells of the evidence instead.
+        func apply<Model>(
+            to clocks: inout SilenceClocks, in nodes: inout NodeTable<Model>, at now: Instant,
+            into events: inout [Event]
+        ) {
+            for slot in explained { clocks.closingExplained(slot, in: nodes, at: now) }
+            guard let grace else { return }
+            if nodes.isSuspectedForSilence(grace.slot) {
+                nodes.emitEvidence(.connectionClosed, grace.slot, grace: grace.length, at: now, into: &events)
+            } else {
+                clocks.closed(grace.slot, grace: grace.length, in: nodes, at: now)
+            }
+        }
     }
 
     /// Publishers and proxies may take this long to connect again.
@@ -35,9 +49,15 @@ struct ClosingEvidence: Sendable {
                 nodes.coldStates[slot].closingKind = connection.isShared ? .shared : kind
             }
             let last = exchange(&nodes.coldStates[slot].disconnectedAt, with: now.nanoseconds)
-            guard nodes.rules(slot).onClose != .never, nodes[slot].isConnected else { continue }
+            guard nodes.rules(slot).onClose != .never else { continue }
+            let isOwnClosing = connection.isReliable && !connection.isShared
+            // A suspected node is not among the connected nodes, whose closings are counted.
+            if nodes.isSuspectedForSilence(slot), isOwnClosing, !recent.areMany(around: nodes[slot].group, at: now) {
+                candidate = slot
+            }
+            guard nodes[slot].isConnected else { continue }
             if connection.isReliable { nodes[slot].flags.insert(.closed) }
-            candidate = connection.isReliable && !connection.isShared ? slot : nil
+            candidate = isOwnClosing ? slot : nil
             let isRepeated = last.map { now.nanoseconds.subtractingSaturated($0) <= ClosingWindow.length } ?? false
             // Nodes whose name is unknown, and nodes of groups beyond the limit, belong to no group.
             for scope in [nodes[slot].group, nil] where scope != 0 {

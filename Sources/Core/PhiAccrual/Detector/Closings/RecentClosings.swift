@@ -27,6 +27,14 @@ struct RecentClosings: Sendable {
     }
     mutating func insert(_ window: ClosingWindow, of scope: UInt16?) { windows[scope] = window }
 
+    /// Whether many connections of a group, or of all nodes, are closing at this instant.
+    func areMany(around group: UInt16, at now: Instant) -> Bool {
+        [windows[group], windows[nil]].contains { window in
+            guard let window, window.areMany, let last = window.closings.last else { return false }
+            return now.nanoseconds.subtractingSaturated(last.at) <= ClosingWindow.length
+        }
+    }
+
     /// Adds a closed connection of a peer.
     /// - Parameter slot: The node that the closing may be evidence against.
     /// - Returns: The slots of the other connections that closed together with this one, if they are many at once.

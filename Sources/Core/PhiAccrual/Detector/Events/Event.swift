@@ -66,6 +66,8 @@ package struct Evidence: Hashable, Sendable {
     package var samples: Int
     /// How long before the verdict the node's connection closed; nil if it is not known to be closed.
     package var disconnected: Int64?
+    /// How long the node still has to connect again, if its timeout has ended before the grace of a closed connection that counts.
+    package var graceLeft: Int64?
     /// Consecutive heartbeats in time before trust returned; nil if the first one was enough.
     package var inRow: Int?
     /// Why the verdict changed, where that is not plain from the verdicts.
@@ -136,6 +138,10 @@ package struct Notice: Hashable, Sendable {
         case scheduleAdvised = "schedule-advised"
         /// A job that is not suspected has succeeded for the first time since the detector started.
         case runSucceeded = "run-succeeded"
+        /// The connection of a node has closed while only its silence was known.
+        case connectionClosed = "connection-closed"
+        /// The failure of a node was reported while only its silence was known.
+        case failureReported = "failure-reported"
 
         /// Whether the notice concerns the whole group of its node.
         package var concernsGroup: Bool { self == .budgetInfeasible || self == .budgetFeasible }
@@ -154,6 +160,8 @@ package struct Notice: Hashable, Sendable {
     package var pause: Pause?
     /// At the end of a planned absence: how long the node has been silent, in nanoseconds; nil if it was never heard.
     package var silence: Int64?
+    /// After a closed connection: how long the node has to connect again, in nanoseconds.
+    package var grace: Int64?
     package var restart: Restart?
     package var sharedName: SharedName?
     package var finding: JobFinding?

@@ -17,6 +17,23 @@ extension NodeTable {
         events.append(.notice(notice))
     }
 
+    /// Whether the first level suspects the node for its silence. No transition would then tell of further evidence.
+    func isSuspectedForSilence(_ slot: Int) -> Bool {
+        let node = self[slot]
+        guard node.state.isSuspected(atLevel: 0), !node.isJob, !node.isPaused else { return false }
+        return coldStates[slot].suspicions.cause(atLevel: 0) == .timeout
+    }
+
+    /// Tells of a closed connection or a reported failure of such a node, once in a silence.
+    mutating func emitEvidence(
+        _ code: Notice.Code, _ slot: Int, grace: Duration? = nil, at now: Instant, into events: inout [Event]
+    ) {
+        guard isSuspectedForSilence(slot), coldStates[slot].emitted.insert(code).inserted else { return }
+        var notice = notice(code, slot, at: now)
+        notice.grace = grace?.nanoseconds
+        events.append(.notice(notice))
+    }
+
     /// - Parameter lastHeard: Nil at the beginning of the pause.
     func notice(_ code: Notice.Code, _ pause: Pause?, _ slot: Int, lastHeard: Instant? = nil, at now: Instant) -> Event
     {

@@ -52,6 +52,9 @@ struct VerdictChange {
         if to == .suspected {
             let silence = clocks[slot]
             evidence.cause = evidence.cause ?? nodes.coldStates[slot].suspicions.cause(atLevel: level)
+            if level == 0, evidence.cause == .timeout, !node.isJob, let grace = silence.grace {
+                evidence.graceLeft = max(.zero, grace.end - clocks.reading(slot, node, at: now)).nanoseconds
+            }
             if silence.heldSilence?.delays(level: level) == true { evidence.hold = silence.heldSilence }
             evidence.peers = silence.peers.evidence(
                 timeout: nodes.timeout(slot, 0), required: nodes.rules(slot).confirmations)

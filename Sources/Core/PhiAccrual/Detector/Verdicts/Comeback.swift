@@ -35,6 +35,9 @@ struct Comeback {
     ) {
         var change = change
         let slot = change.slot
+        if change.before.isSuspectedAnywhere {
+            nodes.coldStates[slot].emitted.subtract([.connectionClosed, .failureReported])
+        }
         if let delayed {
             nodes[verdictsOf: slot].heardOld(delayed)
         } else if change.before.isSuspectedAnywhere, !isLeaving {

@@ -153,7 +153,7 @@ import Testing
         }
         let now = Instant(nanoseconds: .seconds(101))
         detector.receive(Heartbeat(key: .named("new"), sequence: 0), at: now, into: &events)
-        detector.close(ClosedConnection(nodes: [.named("new")]), at: now)
+        detector.close(ClosedConnection(nodes: [.named("new")]), at: now, into: &events)
         detector.advance(to: now + .seconds(60), into: &events)
         let suspicions = events.compactMap { event -> Instant? in
             guard case .transition(let change) = event, change.node.name == "new" else { return nil }
@@ -309,7 +309,7 @@ import Testing
         }
         let now = Instant(nanoseconds: .seconds(500))
         #expect(try #require(detector.deadline(of: .named("a"), level: 1)) < now + .seconds(3))
-        detector.close(ClosedConnection(nodes: [.named("a")]), at: now)
+        detector.close(ClosedConnection(nodes: [.named("a")]), at: now, into: &events)
         #expect(detector.deadline(of: .named("a"), level: 1) == now + .milliseconds(3500))
     }
 

@@ -40,16 +40,19 @@ struct ConnectedNodes {
         return watch.receive(
             name, sequences[name] ?? 0, incarnation: incarnation, announcing: .seconds(1), at: instant)
     }
+    @discardableResult
     mutating func close(
         _ names: String..., at instant: Int64, isShared: Bool = false, peer: UInt64? = nil, isReliable: Bool = true
-    ) {
+    ) -> [Emitted] {
         let connection = ClosedConnection(
             nodes: names.map { .named($0) }, isShared: isShared, peer: peer, isReliable: isReliable)
-        apply(.closing(connection, at: Instant(nanoseconds: instant)))
+        return apply(.closing(connection, at: Instant(nanoseconds: instant)))
     }
-    mutating func apply(_ input: DetectorInput) {
+    @discardableResult
+    mutating func apply(_ input: DetectorInput) -> [Emitted] {
         var events: [Event] = []
         watch.detector.apply(input, into: &events)
+        return events.emitted
     }
 
     /// Nodes that are suspected within 50 s from now if no node is heard.

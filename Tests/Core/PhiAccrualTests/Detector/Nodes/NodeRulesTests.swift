@@ -48,7 +48,9 @@ import Testing
     @Test func `say what a closed connection means`() throws {
         var watch = watch { $0.onClose = .intervals(2) }
         let now = Instant(nanoseconds: watch.lastArrival)
-        for name in ["a", "b"] { watch.detector.close(ClosedConnection(nodes: [.named(name)]), at: now) }
+        for name in ["a", "b"] {
+            watch.close(ClosedConnection(nodes: [.named(name)]), at: now)
+        }
         #expect((0...1).count { watch.detector.clocks[$0].grace != nil } == 1)
     }
 

@@ -235,7 +235,7 @@ extension GroupTable {
         let now = Instant(nanoseconds: .seconds(99) + .milliseconds(100))
         var events: [Event] = []
         func close(_ node: String) {
-            watch.detector.close(ClosedConnection(nodes: [.named(node)], peer: 1), at: now)
+            watch.close(ClosedConnection(nodes: [.named(node)], peer: 1), at: now)
         }
         for number in Self.count - 9..<Self.count { close("\(number)") }
         for number in 0..<Self.count { watch.detector.forget(.named("\(number)"), at: now, into: &events) }

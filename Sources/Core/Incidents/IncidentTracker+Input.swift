@@ -1,0 +1,33 @@
+import PhiAccrual
+
+extension IncidentTracker {
+    /// All that a tracker can learn, apart from the passing of time.
+    package enum Input: Sendable {
+        /// Any events of the feed, of any level, in order.
+        case events([EventMessage])
+        /// Replaces what is known of the nodes. It is needed at the start, after events were missed, and if `needsSnapshot`.
+        case snapshot(VerdictSnapshot)
+        /// Events from before the last snapshot. They may tell why nodes were missing in it, or of runs that changed no verdict.
+        case missedEvents([EventMessage])
+        /// A suspicion of a job that has come to light only after its end, and the transition that has ended it.
+        case pastSuspicion(TransitionMessage, end: TransitionMessage)
+        /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
+        case pauses([NodeIdentity: Incident.Pause], Timestamp)
+        /// The present labels of some nodes.
+        case labels([NodeIdentity: [String: String]])
+        /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.
+        /// Apply it after the first snapshot too.
+        case droppedNodes([DroppedNode], Timestamp)
+        /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
+        case learningNodes([String: Int])
+        /// What another observer of the same verdicts has `savedForOthers`, and the present time. Its stalls always count. Its
+        /// incidents count only before the first snapshot, which would give one incident for nodes that have failed at different times.
+        case incidentsOfOthers([UInt8], Timestamp)
+        case beacon(Beacon)
+        /// The groups whose suspicions the cluster holds; nil stands for all groups.
+        case holdsOfCluster([String?])
+        /// Why the observer cannot judge, as a sentence; nil if it can again.
+        case blindness(Blindness, String?)
+        case settings(IncidentSettings)
+    }
+}

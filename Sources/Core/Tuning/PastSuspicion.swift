@@ -1,0 +1,110 @@
+import PhiAccrual
+
+/// One suspicion of a node. Instants and `Int64` times are nanoseconds, and other durations are seconds.
+package struct PastSuspicion: Hashable, Sendable {
+    enum Ending: Hashable, Sendable {
+        /// The same process was heard again.
+        case returned(wasSentInTime: Bool)
+        case restarted
+        case closed
+    }
+    struct End: Hashable, Sendable {
+        var duration: Float
+        let ending: Ending
+    }
+    package private(set) var start: Int64
+    let sender: SuspicionChange.Sender
+    /// Nil if a longer timeout would not have delayed it.
+    let timeout: Float?
+    package private(set) var grounds: SuspicionGrounds
+    /// Nil while it lasts.
+    private(set) var end: End?
+
+    /// Nil unless the change begins a suspicion.
+    package init?(_ change: SuspicionChange, at time: Int64) {
+        guard case .began(let sender, let timeout, let grounds) = change else { return nil }
+        start = time
+        self.sender = sender
+        self.timeout = timeout
+        self.grounds = grounds
+    }
+
+    // MARK: What can happen
+
+    /// Has no effect once the suspicion is over.
+    package mutating func apply(_ change: SuspicionChange, at time: Int64) {
+        guard end == nil else { return }
+        switch change {
+        // A detector that has lost its events repeats its verdicts.
+        case .began: break
+        case .evidence(let grace):
+            // A cluster also keeps the notices about earlier suspicions.
+            guard time >= start else { return }
+            grounds.noteEvidence(atSilence: silence(at: time).addingSaturated(grace))
+        case .heard(let new, let wasSentInTime) where new.isSameLife(as: sender):
+            let hasLosses = Int64(new.missing) - Int64(sender.missing) > 1
+            finish(.returned(wasSentInTime: wasSentInTime ?? hasLosses), at: time)
+        case .heard:
+            noteRestart()
+            finish(.restarted, at: time)
+        case .closed: finish(.closed, at: time)
+        }
+    }
+
+    /// A new process proves that the silence was a crash from its beginning.
+    package mutating func noteRestart() { grounds.noteEvidence(atSilence: 0) }
+
+    package mutating func noteKnownCause() { grounds.noteKnownCause() }
+
+    /// Enough other nodes are down too, so the silence is the failure of their domain.
+    mutating func noteFailedDomain() { grounds = .conclusive }
+
+    private mutating func finish(_ ending: Ending, at time: Int64) {
+        end = End(duration: Float(max(0, time.subtractingSaturated(start).seconds)), ending: ending)
+    }
+
+    // MARK: What follows from it
+
+    package var isOver: Bool { end != nil }
+    package var isRestart: Bool { end?.ending == .restarted }
+
+    package func silence(at time: Int64) -> Int64 {
+        grounds.silence.addingSaturated(max(0, time.subtractingSaturated(start)))
+    }
+
+    /// When it ended; nil while it lasts.
+    var endTime: Int64? { end.map { start.addingSaturated(Int64(saturating: Double($0.duration) * 1e9)) } }
+
+    /// Whether it shows that nodes of its group stall: the same process came back by itself, within a minute of mere silence.
+    package var lengthensWaits: Bool {
+        guard case .returned = end?.ending, let endTime, !grounds.hasKnownCause else { return false }
+        return silence(at: endTime) <= grounds.longestExcusedSilence
+    }
+
+    /// Nil unless the node outlasted its timeout, and came back by itself.
+    var stall: Stall? {
+        guard let timeout, let end, case .returned(let wasSentInTime) = end.ending else { return nil }
+        return Stall(
+            start: start.seconds - Double(timeout), length: Double(timeout + end.duration), wasSentInTime: wasSentInTime
+        )
+    }
+
+    /// The suspicion that the same silence would have caused if the timeout had been at least `minimum`; nil if there had been none.
+    func delayed(toMinimum minimum: Double, at now: Int64) -> PastSuspicion? {
+        guard let timeout, minimum > Double(timeout) else { return self }
+        let delay = Int64(saturating: (minimum - Double(timeout)) * 1e9)
+        var later = self
+        later.start = start.addingSaturated(delay)
+        later.grounds.silence = grounds.silence.addingSaturated(delay)
+        later.end?.duration -= Float(delay.seconds)
+        let endOfSilence = endTime ?? now
+        return later.start < endOfSilence ? later : nil
+    }
+}
+
+/// A silence of a living node, in seconds.
+struct Stall {
+    let start: Double
+    let length: Double
+    let wasSentInTime: Bool
+}
