@@ -125,7 +125,7 @@ private struct TroubledFleet {
 
 @Suite struct `The predictions of tuning` {
     private func expect(
-        _ costs: PolicyCosts, toBe truth: [Int], isEstimate: Bool, at place: SourceLocation = #_sourceLocation
+        _ costs: PolicyCosts, toBe truth: [Int], isEstimate: Bool, at place: Testing.SourceLocation = #_sourceLocation
     ) {
         for (predicted, actual) in zip([costs.suspicions, costs.alerts ?? -1], truth) {
             #expect(
