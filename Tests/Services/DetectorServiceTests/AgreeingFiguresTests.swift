@@ -78,8 +78,7 @@ import Testing
             var state = BinaryWriter()
             detector.write(to: &state)
             let header = RecordingHeader(
-                createdAt: now.nanoseconds, start: now, wallOffset: 0, program: "test", detector: Self.spec.description,
-                statedWaits: [.everyone: .seconds(10)])
+                createdAt: now.nanoseconds, start: now, wallOffset: 0, program: "test", detector: Self.spec.description)
             return SegmentStart(header, checkpoint: state.bytes)
         }
         let border = start + .milliseconds(35_500)
@@ -114,8 +113,9 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: folder) }
         try record(in: folder)
         for policy in [nil, try Self.timeout(3)] {
-            var replay = RecordingReplay<AdaptiveModel>(
-                of: Self.spec.description, model: .init(), question: ReplayQuestion(edit: policy.map { .whole($0) }))
+            var question = ReplayQuestion(edit: policy.map { .whole($0) })
+            question.waits.stated[.everyone] = .seconds(10)
+            var replay = RecordingReplay<AdaptiveModel>(of: Self.spec.description, model: .init(), question: question)
             var digest = ReplayDigest()
             try replay.run(RecordingReader([folder])) { damage in
                 Issue.record("\(damage)")
