@@ -128,7 +128,10 @@ struct ReplayCommand: ParsableCommand {
         let needsLevels = recorded != nil && (!isExact || policy != nil)
         let levels = try (needsLevels ? CheckpointSummary.first(of: trace)?.levels : nil) ?? Level.standard(for: stated)
         var question = try question(trying: policy, about: levels)
-        if input.isRecording { question.waits.stated = try RecordingReader.lastHeader(of: [trace]).statedWaits }
+        // If no header is readable, the replay itself says what is wrong with the recording.
+        if input.isRecording, let header = try? RecordingReader.lastHeader(of: [trace]) {
+            question.waits.stated = header.statedWaits
+        }
         let tried = try Parsing.explained {
             try question.edit?.applied(in: PolicyTable(levels: levels), to: .everyone, level: question.level)
         }
