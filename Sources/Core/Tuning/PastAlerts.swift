@@ -132,12 +132,6 @@ extension Array {
     /// The number of elements whose instant is not after this one.
     /// - Precondition: The instants ascend.
     fileprivate func count(upTo time: Int64, instant: (Element) -> Int64) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if instant(self[middle]) <= time { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitioningIndex { instant($0) > time }
     }
 }

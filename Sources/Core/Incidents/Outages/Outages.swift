@@ -206,13 +206,19 @@ struct Outages: Sendable {
             }
         }
         let postponed = openDomains(for: roots(of: waiting, in: fleet), besides: failing, in: fleet, at: now)
-        var stalling: [Slot: Instant] = [:]
-        for slot in waiting where !postponed.contains(slot) && !fleet.isDownWithFamily(slot) {
-            stalling[slot] = recent[slot]?.endOfStall(fleet[slot].identity, fleet.silences, settings.waits, at: moment)
-        }
+        let stalling = endsOfStalls(of: waiting.filter { !postponed.contains($0) }, in: fleet, at: moment)
         let overdue = roots(of: waiting.filter { stalling[$0] == nil }, in: fleet)
         place(overdue.map(\.root).filter { !postponed.contains($0) }, in: fleet, at: now)
         for slot in waiting where !contains(slot) { dueTimers[slot] = stalling[slot] ?? now + Self.retryInterval }
+    }
+
+    /// Those of the nodes that may only be stalling, each with the instant at which its silence is too long for that.
+    private func endsOfStalls(of slots: [Slot], in fleet: Fleet, at moment: Moment) -> [Slot: Instant] {
+        var ends: [Slot: Instant] = [:]
+        for slot in slots where !fleet.isDownWithFamily(slot) {
+            ends[slot] = recent[slot]?.endOfStall(fleet[slot].identity, fleet.silences, settings.waits, at: moment)
+        }
+        return ends
     }
 
     /// If a heartbeat was due while the node's parent or domain was down, the node gets its own timeout from the repair. This
