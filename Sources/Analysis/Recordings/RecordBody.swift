@@ -53,6 +53,11 @@ extension BinaryWriter {
         case .commonCause(let keys, let now):
             begin(.commonCause, now)
             for key in keys { write(key) }
+        case .queued(let heartbeats, let now):
+            begin(.queued, now)
+            write(heartbeats.since.nanoseconds)
+            write(heartbeats.until.nanoseconds)
+            for key in heartbeats.nodes { write(key) }
         case .ping(let ping, let now):
             begin(.ping, now)
             write(ping)
@@ -143,9 +148,10 @@ extension DetectorInput {
             self = .refusal(try reader.state(), of: key, at: now)
         case .commonCause:
             let now = try reader.instant()
-            var keys: [NodeKey] = []
-            while !reader.isAtEnd { keys.append(try reader.state()) }
-            self = .commonCause(keys, at: now)
+            self = .commonCause(try reader.remainingKeys(), at: now)
+        case .queued:
+            let now = try reader.instant()
+            self = .queued(try QueuedHeartbeats(recordedIn: &reader), at: now)
         case .ping:
             let now = try reader.instant()
             self = .ping(try reader.state(), at: now)
@@ -162,8 +168,7 @@ extension DetectorInput {
             self = .sharedJob(try reader.state(), of: key, at: now)
         case .absence:
             let now = try reader.instant()
-            self = .absence(
-                try reader.state(), for: .nanoseconds(try reader.integer(Int64.self, in: 0...(.max))), at: now)
+            self = .absence(try reader.state(), for: .nanoseconds(try reader.integer(in: 0...Int64.max)), at: now)
         case .wallOffset:
             let now = try reader.instant()
             self = .wallOffset(try reader.integer(), at: now)
@@ -239,5 +244,21 @@ extension Heartbeat {
             announcedInterval: interval, isLeaving: flags & Flag.isLeaving != 0)
         if flags & Flag.isFailure != 0 { report = .failed }
         isPing = flags & Flag.isPing != 0
+    }
+}
+
+extension QueuedHeartbeats {
+    fileprivate init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
+        let since = try reader.instant()
+        let until = try reader.instant()
+        self.init(of: try reader.remainingKeys(), since: since, until: until)
+    }
+}
+
+extension BinaryReader {
+    fileprivate mutating func remainingKeys() throws(CorruptData) -> [NodeKey] {
+        var keys: [NodeKey] = []
+        while !isAtEnd { keys.append(try state()) }
+        return keys
     }
 }

@@ -13,7 +13,7 @@ enum RecordingFormat {
     /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs. Format 9 has the records of format 8,
     /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
     /// Format 12 has absences. Format 13 has checkpoints of layout 13, and pings as records of their own.
-    /// Format 14 has checkpoints of layout 14, and the stated waits for alerts in its header.
+    /// Format 14 has checkpoints of layout 14, the stated waits for alerts in its header, and queued heartbeats.
     static let version: UInt32 = 14
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
@@ -85,6 +85,7 @@ enum RecordKind: UInt8, CaseIterable {
     case sharedJob = 40
     case absence = 41
     case ping = 42
+    case queued = 43
 
     case clock = 64
 }

@@ -85,8 +85,8 @@ package struct TraceExport: Sendable {
                 incarnation: heartbeat.incarnation,
                 sequence: heartbeat.sequence, number: Int64(heartbeat.sequence))
         defer { nodes[heartbeat.key] = node }
-        guard heartbeat.incarnation >= node.incarnation else { return nil }
-        if heartbeat.incarnation > node.incarnation {
+        if heartbeat.incarnation != node.incarnation {
+            guard heartbeat.isOfLaterStart(than: node.incarnation) else { return nil }
             (node.incarnation, node.sequence) = (heartbeat.incarnation, heartbeat.sequence)
             node.number = node.number.addingSaturated(1)
             return (node.name, node.number)

@@ -1,7 +1,7 @@
 /// “I am up”: one message of a node, reduced to what failure detection needs.
 @usableFromInline package struct Heartbeat: Hashable, Sendable {
     @usableFromInline package var key: NodeKey
-    /// Number of the node's start, here its Unix time in seconds. It orders heartbeats before `sequence` does.
+    /// Number of the node's start, usually its Unix time in seconds. It orders heartbeats before `sequence` does: see `Incarnation`.
     @usableFromInline package var incarnation: UInt32
     /// Number of this heartbeat since the node's start; 2³² − 1 is followed by 0.
     @usableFromInline package var sequence: UInt32

@@ -43,7 +43,9 @@ struct Handover: Sendable {
         var change = change
         var isNews = isWanted(change.to)
         if let before = known[change.topic] {
-            let hasEndedAgain = !change.to.isUp && change.incarnation > before.incarnation
+            let isNoLater =
+                change.incarnation == before.incarnation || Incarnation.precedes(change.incarnation, before.incarnation)
+            let hasEndedAgain = !change.to.isUp && !isNoLater
             isNews = before.verdict != change.to || hasEndedAgain
             if before.verdict != change.to { change.from = before.verdict }
         }

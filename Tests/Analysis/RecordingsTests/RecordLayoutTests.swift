@@ -39,6 +39,7 @@ extension DetectorInput {
         case .commonCause: .commonCause
         case .ping: .ping
         case .absence: .absence
+        case .queued: .queued
         case .sharedJob: .sharedJob
         case .wallOffset: .wallOffset
         case .ignoredSilence: .ignoredSilence

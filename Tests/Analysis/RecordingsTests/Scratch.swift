@@ -92,6 +92,9 @@ extension DetectorInput {
             .ping(JobPing(.started, of: key), at: instant(6_017)),
         ] + sharedJobs(of: key).map { .sharedJob($0, of: key, at: instant(6_017)) } + [
             .absence(key, for: .seconds(600), at: instant(6_017)),
+            .queued(
+                QueuedHeartbeats(of: [key, NodeKey(rawValue: 7)], since: instant(5_000), until: instant(7_000)),
+                at: instant(6_017)),
             .wallOffset(-9, at: instant(6_018)),
         ]
     }

@@ -147,7 +147,7 @@ package struct Membership: Sendable {
 
     /// A detector that was restored from a backup, or lags behind the former one, first speaks of earlier lives.
     private func isOutdated(_ report: Report, of node: NodeIdentity) -> Bool {
-        awaited[node] != nil && report.incarnation < members[node]?.member.incarnation ?? 0
+        awaited[node] != nil && Incarnation.precedes(report.incarnation, members[node]?.member.incarnation ?? 0)
     }
 
     /// The only place at which members join and are lost.

@@ -147,7 +147,9 @@ struct Ballot: Sendable {
                 early.newestFor, early.opinions.filter { early.newestFor.contains($0.key) }
             )
         }
-        let index = starts[(own.map { $0 + 1 } ?? 0)...].firstIndex { $0.incarnation > incarnation } ?? starts.count
+        let unheard = starts[(own.map { $0 + 1 } ?? 0)...]
+        let index =
+            unheard.firstIndex { incarnation == 0 || Incarnation.precedes(incarnation, $0.incarnation) } ?? starts.count
         starts.insert(start, at: index)
         return index
     }

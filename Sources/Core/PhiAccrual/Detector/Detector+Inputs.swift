@@ -15,13 +15,12 @@ extension Detector {
         case .heartbeats(let batch, let now): receive(batch.span, at: now, into: &events)
         case .advance(let now): advance(to: now, into: &events)
         case .ignoredSilence(let start, let end): ignoreSilence(from: start, to: end)
+        case .queued(let heartbeats, let now): heartbeats.apply(to: &clocks, in: &nodes, at: now)
         case .timestampUncertainty(let nanoseconds): timestampUncertainty = nanoseconds
         case .backlog(let hasBacklog): self.hasBacklog = hasBacklog
         case .policies(let policies, let isGradual, let now):
-            let isApplicable =
-                policies.levels.map(\.name) == levels.map(\.name) && refusal(of: policies) == nil
-                && !policies.isTooLarge
-            if isApplicable { apply(policies, isGradual: isGradual, at: now, into: &events) }
+            guard policies.levels.map(\.name) == levels.map(\.name), !policies.isTooLarge else { break }
+            if refusal(of: policies) == nil { apply(policies, isGradual: isGradual, at: now, into: &events) }
         case .rules(let rules, let now): apply(rules, at: now, into: &events)
         case .formerRules(let recovery, let hold):
             var rules = configuration.rules

@@ -13,6 +13,7 @@ package enum DetectorInput: Hashable, Sendable {
     case advance(to: Instant)
     /// A period in which the observer received nothing.
     case ignoredSilence(from: Instant, to: Instant)
+    case queued(QueuedHeartbeats, at: Instant)
     /// Upper bound on the lateness of arrival timestamps from now on, in nanoseconds.
     case timestampUncertainty(Int64)
     /// Whether more heartbeats are pending than one turn drains.
@@ -46,7 +47,7 @@ package enum DetectorInput: Hashable, Sendable {
             .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
             .peerAnswer(_, let now), .refusal(_, _, let now), .commonCause(_, let now),
             .ping(_, let now), .wallOffset(_, let now), .sharedJob(_, _, let now),
-            .absence(_, _, let now):
+            .absence(_, _, let now), .queued(_, let now):
             now
         case .ignoredSilence(let start, _): start
         case .timestampUncertainty, .backlog, .formerRules: nil

@@ -31,10 +31,12 @@ struct OwnRestarts: Sendable {
         var incarnation = PresentLife(event)?.incarnation
         if case .transition(let change) = event { incarnation = change.incarnation }
         guard let incarnation else { return event }
-        if incarnation >= own { restarts[node] = nil }
-        guard restart.isShown, incarnation <= own else { return event }
+        // Where the numbers cannot tell, it is the cluster that lags behind.
+        let isLater = Incarnation.precedes(own, incarnation)
+        if isLater || incarnation == own { restarts[node] = nil }
+        guard restart.isShown, !isLater else { return event }
         guard case .transition = event else { return nil }
-        return incarnation < own ? restart.life.updating(event) : event
+        return incarnation == own ? event : restart.life.updating(event)
     }
 
     /// - Returns: The notices to show now, because the cluster has failed before it could confirm them.

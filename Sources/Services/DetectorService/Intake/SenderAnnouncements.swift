@@ -36,15 +36,20 @@ struct SenderAnnouncements {
     /// - Parameter sender: Returns nil for a node that has no name yet, or was not heard.
     mutating func beforeHeartbeats(sender: (NodeKey) -> AcceptedSender?) -> [NodeAnnouncement] {
         var newest: [NodeKey: UInt32] = [:]
+        var failed: Set<NodeKey> = []
         var ready: [NodeAnnouncement] = []
         for index in batch.indices {
             let heartbeat = batch[index].heartbeat
             // Any program may report that a node has failed.
-            let incarnation = heartbeat.report == .failed ? .max : heartbeat.incarnation
-            if let known = sender(heartbeat.key), incarnation <= known.incarnation {
+            if heartbeat.report == .failed {
+                failed.insert(heartbeat.key)
+                ready.append(batch[index].announcement)
+            } else if let known = sender(heartbeat.key), !heartbeat.isOfLaterStart(than: known.incarnation) {
                 batch[index].senderBefore = known
-            } else if incarnation >= newest[heartbeat.key] ?? 0 {
-                newest[heartbeat.key] = incarnation
+            } else if !failed.contains(heartbeat.key) {
+                let rival = newest[heartbeat.key] ?? heartbeat.incarnation
+                guard heartbeat.incarnation == rival || heartbeat.isOfLaterStart(than: rival) else { continue }
+                newest[heartbeat.key] = heartbeat.incarnation
                 ready.append(batch[index].announcement)
             }
         }

@@ -116,6 +116,9 @@ struct HistoryGenerator {
             let start = now
             now = now + time(1...8)
             append(.ignoredSilence(from: start, to: now))
+        case .queued:
+            let heartbeats = QueuedHeartbeats(of: [key], since: now - time(1...10), until: now + time(1...3))
+            append(.queued(heartbeats, at: now))
         case .timestampUncertainty: append(.timestampUncertainty(pick([0, 50_000_000])))
         case .backlog: append(.backlog(chance(0.5)))
         case .wallOffset: append(.wallOffset(pick([0, 1_000_000]), at: now))

@@ -122,6 +122,7 @@ struct SilenceJudge {
             } else {
                 silence.awayUntil = max(silence.awayUntil, (now + time).seconds)
             }
+        case .input(.queued(let heartbeats, _)): silence.awayUntil = max(silence.awayUntil, heartbeats.until.seconds)
         case .input(.forgetting): life = Life()
         case .input(.heartbeats) where step.subject.kind == .contender: silence.contenders += 1
         case .input(.heartbeats(let batch, let now)): note(batch[0].report, at: now.seconds)

@@ -12,7 +12,7 @@ enum Step {
         case heartbeat, goodbye, failure, runStart, refusal, contender
         case closing, peerAnswer, commonCause
         case policies, rules, formerRules, pause, resumption
-        case advance, ignoredSilence, timestampUncertainty, backlog, wallOffset, restart
+        case advance, ignoredSilence, queued, timestampUncertainty, backlog, wallOffset, restart
     }
 
     /// Its kind, and the nodes that it names. A step that names no node concerns all nodes.
@@ -38,6 +38,7 @@ enum Step {
         case .resumption(let key, _): (.resumption, [key])
         case .advance: (.advance, [])
         case .ignoredSilence: (.ignoredSilence, [])
+        case .queued(let heartbeats, _): (.queued, heartbeats.nodes)
         case .timestampUncertainty: (.timestampUncertainty, [])
         case .backlog: (.backlog, [])
         case .wallOffset: (.wallOffset, [])

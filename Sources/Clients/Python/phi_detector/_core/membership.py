@@ -10,6 +10,7 @@ from .messages import JSONObject, as_object, is_count
 _MIN_TIME_TO_RETURN = 60.0  # s
 _INTERVALS_TO_RETURN = 3
 _TIME_OF_FIRST_STEP = 300.0  # s
+_FIRST_HASH = 0xF000_0000  # Incarnations from this one on are hashes, and have no order.
 _LIVE = ViewChange("live")
 
 #: A group and a name.
@@ -167,7 +168,7 @@ class Membership:
 
     def _is_outdated(self, report: _Report, node: _Node) -> bool:
         """A detector that was restored from a backup, or lags behind the former one, first speaks of earlier lives."""
-        return node in self._awaited and report.incarnation < self._members[node].member.incarnation
+        return node in self._awaited and report.incarnation < self._members[node].member.incarnation < _FIRST_HASH
 
     def _reconcile(self, node: _Node, reason_if_gone: str) -> None:
         """The only place at which members join and are lost."""

@@ -1,8 +1,8 @@
 /// Decides which gaps between heartbeats the models learn, and keeps their timeouts up to date.
 ///
 /// A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
-/// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go
-/// to the model, which learns little from a single long one. A group that slows down as a whole looks like a failed
+/// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause, queue, or downtime of the detector. All other
+/// gaps go to the model, which learns little from a single long one. A group that slows down as a whole looks like a failed
 /// network at each step, so the model also hears of the silences that nodes have shared.
 struct Learner: Sendable {
     /// Upper bound on how late the timestamps of arrivals are at present, in nanoseconds; 0 if unknown. `AdaptiveModel`

@@ -90,8 +90,10 @@ struct WatchedNode: Sendable {
 
     /// Compares a heartbeat with the newest accepted one.
     func order(_ heartbeat: Heartbeat, expectedInterval: Int64) -> HeartbeatOutcome {
-        guard state.phase != .new, heartbeat.incarnation <= incarnation else { return .fresh }
-        guard heartbeat.incarnation == incarnation else { return .staleIncarnation }
+        guard state.phase != .new else { return .fresh }
+        guard heartbeat.incarnation == incarnation else {
+            return heartbeat.isOfLaterStart(than: incarnation) ? .fresh : .staleIncarnation
+        }
         let ahead = sequence.distance(toNewer: heartbeat.sequence)
         // A goodbye takes the number of the next heartbeat, which a prober that is back at once uses again.
         if ahead == 0 { return state.phase == .left && !heartbeat.isLeaving ? .fresh : .duplicate }

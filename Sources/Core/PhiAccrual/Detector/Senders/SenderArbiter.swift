@@ -109,11 +109,13 @@ extension NodeTable {
     @inline(__always) func order(of heartbeat: Heartbeat, _ slot: Int) -> HeartbeatOutcome {
         let order = self[slot].order(
             heartbeat, expectedInterval: models[slot].expectedGap ?? heartbeat.announcedInterval)
-        guard order == .fresh, heartbeat.report != .failed, heartbeat.incarnation > self[slot].incarnation else {
+        guard order == .fresh, heartbeat.report != .failed, heartbeat.incarnation != self[slot].incarnation else {
             return order
         }
-        // After a clock was set back, heartbeats of the incarnation before look newer.
-        return coldStates[slot].senders.former?.covers(heartbeat) == true ? .staleIncarnation : .fresh
+        // After a clock was set back, heartbeats of the incarnation before look newer. A hash comes from no clock.
+        let isOld =
+            !Incarnation.isHash(heartbeat.incarnation) && coldStates[slot].senders.former?.covers(heartbeat) == true
+        return isOld ? .staleIncarnation : .fresh
     }
 
     /// Lets the node's arbiter judge a heartbeat, and reports a name that several senders use.

@@ -9,6 +9,8 @@ struct Silence: Hashable, Sendable {
         var grantedTime: Duration?
         /// The level waits at least until then, because the node may be on its way back.
         var notBefore: Duration?
+
+        mutating func wait(until end: Duration) { notBefore = max(end, notBefore ?? end) }
     }
 
     /// The time in which a node may connect again after its connection has closed.

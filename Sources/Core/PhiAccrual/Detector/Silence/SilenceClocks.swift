@@ -184,9 +184,7 @@ struct SilenceClocks: Sendable {
             self[slot].announcedAbsence = time
         } else if state.isWatched {
             let end = reading(slot, nodes[slot], at: now) + time
-            for level in 0..<nodes.levelCount {
-                self[slot][level].notBefore = max(end, self[slot][level].notBefore ?? end)
-            }
+            for level in 0..<nodes.levelCount { self[slot][level].wait(until: end) }
         }
         settingsChanged(slot, in: nodes, at: now)
     }
@@ -266,9 +264,14 @@ struct SilenceClocks: Sendable {
         self[slot].grace = nil
         for level in 0..<nodes.levelCount where !nodes[slot].state.isSuspected(atLevel: level) {
             guard let timeout = nodes.timeout(slot, level) else { continue }
-            let end = nextHeartbeat + .nanoseconds(timeout)
-            self[slot][level].notBefore = max(end, self[slot][level].notBefore ?? end)
+            self[slot][level].wait(until: nextHeartbeat + .nanoseconds(timeout))
         }
+        arm(slot, in: nodes, at: now)
+    }
+
+    /// A heartbeat may wait in a queue of the service, so the level waits until this reading of the clock.
+    mutating func queued<Model>(_ slot: Int, _ level: Int, end: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+        self[slot][level].wait(until: end)
         arm(slot, in: nodes, at: now)
     }
 
