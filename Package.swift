@@ -181,7 +181,7 @@ let services: [Target] = [
         [
             "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiClient", "PhiConfiguration", "PhiDetectorService",
             "PhiEvaluation", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiRoles",
-            .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTPTypes, .nioPosix,
+            .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTP1, .nioHTTPTypes, .nioPosix,
         ], exclude: ["Page"], plugins: ["PhiEmbedPage"]),
     .module(
         .services, "PhiDetectorCluster",
@@ -534,6 +534,7 @@ extension Target.Dependency {
     static var logging: Self { .fetched("Logging", from: "swift-log", trait: "Lifecycle") }
     static var nioCore: Self { .fetched("NIOCore", from: "swift-nio") }
     static var nioEmbedded: Self { .fetched("NIOEmbedded", from: "swift-nio") }
+    static var nioHTTP1: Self { .fetched("NIOHTTP1", from: "swift-nio") }
     static var nioHTTPTypes: Self { .fetched("NIOHTTPTypes", from: "swift-nio-extras") }
     static var nioPosix: Self { .fetched("NIOPosix", from: "swift-nio") }
     static var ordered: Self { .fetched("OrderedCollections", from: "swift-collections") }

@@ -42,10 +42,15 @@ package struct Invitation: Hashable, Sendable {
     }
 
     /// What its holder may do, as the end of a sentence.
-    package var rights: String {
-        switch purpose {
+    package var rights: String { purpose.rights(alsoSubscribing: alsoSubscribes) }
+}
+
+extension Invitation.Purpose {
+    /// What its holder may do, as the end of a sentence.
+    package func rights(alsoSubscribing: Bool) -> String {
+        switch self {
         case .nodes(let patterns):
-            "send heartbeats for \(patterns.joined(separator: ", "))" + (alsoSubscribes ? ", and read all events" : "")
+            "send heartbeats for \(patterns.joined(separator: ", "))" + (alsoSubscribing ? ", and read all events" : "")
         case .subscriber: "read all events and the state of all nodes"
         case .operator: "read everything, tune, pause, forget, record, and make backups"
         }

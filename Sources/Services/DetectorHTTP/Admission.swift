@@ -43,6 +43,10 @@ struct Admission: Sendable {
         let hasOtherHost =
             request.authority.map { (HTTPAddress($0) ?? HTTPAddress($0 + ":80"))?.isLoopback != true } == true
         let isFromOutside = isLoopback && (hasOtherHost || needsTokenBehindProxy(request))
+        let token = request.bearerToken
+        if let token, need != .file, access.rules.isRevoked(token) {
+            throw refusal(.unauthorized, "the token was revoked: make another one with 'phi invite --http'")
+        }
         if isFromOutside, !hasTokens {
             let cause =
                 hasOtherHost
@@ -55,7 +59,7 @@ struct Admission: Sendable {
         }
         if need == .file { return nil }
         let checksTokens = hasTokens || access.settings.roles != nil && !access.settings.areRolesOnlyForListen
-        guard checksTokens, let header = request.headerFields[.authorization] else {
+        guard checksTokens, request.headerFields.contains(.authorization) else {
             if need == .token, !hasTokens {
                 throw refusal(
                     .unauthorized,
@@ -65,14 +69,19 @@ struct Admission: Sendable {
             guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else { return nil }
             throw refusal(
                 .unauthorized,
-                "a token is required: make one with 'phi keygen --token NAME', and send the header 'Authorization: Bearer TOKEN'"
+                "a token is required: make one with '\(commandForTokens)', and send the header 'Authorization: Bearer TOKEN'"
             )
         }
-        let words = header.split(separator: " ")
-        guard words.count == 2, words[0].lowercased() == "bearer",
-            let holder = access.rules[BearerToken(String(words[1]))]
-        else { throw refusal(.unauthorized, "unknown token: add its line to the file 'tokens'") }
-        if let lapse = holder.lapse { throw refusal(.unauthorized, by: holder.name, lapse) }
+        guard let token, let holder = access.rules[token] else {
+            let kind =
+                token?.text.hasPrefix("phi1_") == true
+                ? "this token is for 'phi join', and not for HTTP" : "unknown token"
+            throw refusal(.unauthorized, "\(kind): \(adviceOnTokens)")
+        }
+        if let lapse = holder.lapse {
+            let reason = holder.isInvited ? "the token has expired: make another one with 'phi invite --http'" : lapse
+            throw refusal(.unauthorized, by: holder.name, reason)
+        }
         let isAllowed =
             switch need {
             case .nothing, .file, .token: true
@@ -81,13 +90,24 @@ struct Admission: Sendable {
             case .page, .read: holder.rights.requests.contains(.read)
             }
         guard isAllowed else {
-            throw refusal(.forbidden, by: holder.name, "the token needs the right 'read' in the file 'tokens'")
+            let reason =
+                holder.isInvited
+                ? "the token may only send: make another one with 'phi invite --http --subscriber'"
+                : "the token needs the right 'read' in the file 'tokens'"
+            throw refusal(.forbidden, by: holder.name, reason)
         }
         return holder
     }
 
+    /// Only a detector with `listen` has invitations.
+    private var commandForTokens: String {
+        access.settings.listen == nil ? "phi keygen --token NAME" : "phi invite --http"
+    }
+
     private var adviceOnTokens: String {
-        "make a token with 'phi keygen --token NAME', and add its line to \(access.settings.place(of: .tokens))"
+        let advice = "make a token with '\(commandForTokens)'"
+        return access.settings.listen == nil
+            ? "\(advice), and add its line to \(access.settings.place(of: .tokens))" : advice
     }
 
     /// A proxy may pass on the client's `Host`, so that header alone does not show a local request.
@@ -129,5 +149,10 @@ struct Admission: Sendable {
 }
 
 extension HTTPRequest {
+    fileprivate var bearerToken: BearerToken? {
+        let words = headerFields[.authorization]?.split(separator: " ") ?? []
+        return words.count == 2 && words[0].lowercased() == "bearer" ? BearerToken(String(words[1])) : nil
+    }
+
     subscript(field name: String) -> String? { HTTPField.Name(name).flatMap { headerFields[$0] } }
 }

@@ -1,8 +1,10 @@
 import HTTPTypes
 import NIOCore
+import NIOHTTP1
 import NIOHTTPTypes
 
-/// Limits one connection to one request, in size and in time. The body of a ping may have any size, and is cut.
+/// Limits the requests of one connection, in size and in time. Only a heartbeat may be followed by another request, and only after its
+/// response. The body of a ping or a heartbeat may have any size, and is cut.
 final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     typealias OutboundIn = HTTPResponsePart
     typealias OutboundOut = HTTPResponsePart
@@ -16,6 +18,8 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     private static let responseTime = TimeAmount.seconds(15)
     /// The same for a what-if or a change, which may concern all nodes.
     private static let changeTime = TimeAmount.seconds(75)
+    /// From one heartbeat until the header of the next request. It is longer than the 60 s for which nginx keeps a connection.
+    private static let keptTime = TimeAmount.seconds(75)
     /// So much of the body of a ping is read at once, in bytes. borgmatic sends 100,000.
     private static let freeSize = 131_072
     /// What the system may keep for a listener, in bytes. By itself, it would keep megabytes.
@@ -23,14 +27,23 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
 
     private let table: ConnectionTable
     private var timeout: Scheduled<Void>?
+    /// When the last heartbeat was answered; nil unless the connection is kept for the next one.
+    private var keptSince: NIODeadline?
     /// The last bytes of a ping's body, after those that were passed on.
     private var endOfBody: [UInt8] = []
     private var (hasRequest, isRefused, isStream, isPing) = (false, false, false, false)
+    private var isHeartbeat = false
     /// Nil unless a long body must wait before more of it is read.
     private var nextRead: NIODeadline?
     private var bodySize = 0
 
     init(in table: ConnectionTable) { self.table = table }
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        let pipeline = context.pipeline.syncOperations
+        guard let decoder = try? pipeline.handler(type: ByteToMessageHandler<HTTPRequestDecoder>.self) else { return }
+        try? pipeline.addHandler(ClosingMarker(), position: .after(decoder))
+    }
 
     func channelActive(context: ChannelHandlerContext) {
         table.add(context.channel)
@@ -49,11 +62,17 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         guard !isRefused else { return }
         switch unwrapInboundIn(data) {
         case .head(var head):
-            guard !hasRequest else { return refuseAsTooLarge(context) }
+            guard !hasRequest else { return refuseSecondRequest(context) }
             hasRequest = true
-            close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
-            head.headerFields[.connection] = "close"
-            isPing = PingURL.Dialect(of: head.path) != nil
+            isHeartbeat = HeartbeatURL.matches(head.path)
+            if !isHeartbeat {
+                keptSince = nil
+                head.headerFields[.connection] = "close"
+            }
+            if keptSince == nil {
+                close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
+            }
+            isPing = isHeartbeat || PingURL.Dialect(of: head.path) != nil
             if isPing, head.headerFields[.expect]?.lowercased() == "100-continue" {
                 context.writeAndFlush(wrapOutboundOut(.head(HTTPResponse(status: .continue))), promise: nil)
             }
@@ -82,6 +101,40 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.eventLoop.assumeIsolated().scheduleTask(deadline: time) { context.read() }
     }
 
+    // MARK: Heartbeats
+
+    /// The whole request of a heartbeat has arrived.
+    func noteCall(on channel: any Channel) { table.noteRequest(on: channel, isBrief: true) }
+
+    /// Returns whether the connection may stay open after the response to its heartbeat.
+    func keep(_ channel: any Channel) -> Bool {
+        guard !isRefused, table.keep(channel) else { return false }
+        let wasKept = keptSince != nil
+        keptSince = channel.eventLoop.now
+        if !wasKept { closeWhenIdle(channel) }
+        return true
+    }
+
+    /// The response to a heartbeat is about to be sent. Returns false if the connection has broken a limit meanwhile.
+    func awaitNextRequest() -> Bool {
+        guard !isRefused else { return false }
+        hasRequest = false
+        bodySize = 0
+        endOfBody.removeAll()
+        return true
+    }
+
+    /// One timer serves many heartbeats, because cancelling a timer takes longer with each connection.
+    private func closeWhenIdle(_ channel: any Channel) {
+        guard let since = keptSince, channel.isActive else { return }
+        timeout?.cancel()
+        timeout = channel.eventLoop.assumeIsolated().scheduleTask(deadline: since + Self.keptTime) {
+            if self.keptSince == since { channel.close(promise: nil) } else { self.closeWhenIdle(channel) }
+        }
+    }
+
+    // MARK: Streams and refusals
+
     func beginStream(on channel: any Channel) {
         isStream = true
         timeout?.cancel()
@@ -105,6 +158,13 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.fireErrorCaught(error)
     }
 
+    /// A heartbeat still gets its response. The client must send the second request again (RFC 9112, section 9.3.2).
+    private func refuseSecondRequest(_ context: ChannelHandlerContext) {
+        guard isHeartbeat else { return refuseAsTooLarge(context) }
+        isRefused = true
+        table.count(.tooLarge)
+    }
+
     private func refuseAsTooLarge(_ context: ChannelHandlerContext) {
         isRefused = true
         table.count(.tooLarge)
@@ -117,5 +177,19 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
             table.count(.timeout)
             channel.close(promise: nil)
         }
+    }
+}
+
+/// Adds `Connection: close` to each request that no other one can follow. Later handlers do not see the version, and a client of
+/// HTTP/1.0 waits for the end of the connection. After a request for an upgrade, which Java sends by default, NIO's decoder stops.
+private final class ClosingMarker: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias InboundOut = HTTPServerRequestPart
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard case .head(var head) = unwrapInboundIn(data), !head.isKeepAlive || head.headers.contains(name: "upgrade")
+        else { return context.fireChannelRead(data) }
+        head.headers.replaceOrAdd(name: "connection", value: "close")
+        context.fireChannelRead(wrapInboundOut(.head(head)))
     }
 }

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// At the limit, new connections wait, because cron jobs all start in the same second. But idle or slow clients must not lock out a
 /// health check. So a connection that has not sent its request within a second makes room, and so do the oldest of many that wait
-/// for a large response.
+/// for a large response. Senders of heartbeats may keep three quarters of the connections, and further ones connect for each heartbeat.
 final class ConnectionTable: Sendable {
     enum Refusal: String, CaseIterable, Sendable {
         case malformed, timeout, displaced, listeners
@@ -25,6 +25,10 @@ final class ConnectionTable: Sendable {
         var idle: [ObjectIdentifier: (channel: any Channel, since: NIODeadline)] = [:]
         /// Those that wait for a response or read it, except for pings and health checks. The oldest first.
         var queries: [any Channel] = []
+        /// Those that stay open between heartbeats.
+        var kept: Set<ObjectIdentifier> = []
+        /// The limit on all connections, when it was last computed.
+        var limit = 0
 
         /// The one that has been idle for longest, if that is too long.
         func overdue(at now: NIODeadline) -> (any Channel)? {
@@ -34,6 +38,7 @@ final class ConnectionTable: Sendable {
         mutating func remove(_ channel: any Channel) {
             open.remove(ObjectIdentifier(channel))
             idle[ObjectIdentifier(channel)] = nil
+            kept.remove(ObjectIdentifier(channel))
             queries.removeAll { $0 === channel }
         }
     }
@@ -79,7 +84,7 @@ final class ConnectionTable: Sendable {
 
     /// While there are too many connections, closes those that have been idle for too long.
     ///
-    /// The server accepts up to four connections at a time, even if there is room for only one. If it went on accepting before the
+    /// Near the limit, the server accepts four connections at a time, even if there is room for only one. If it went on accepting before the
     /// surplus was closed, the number of connections would rise with each step.
     /// - Returns: Whether the server may accept now: there is room, or a new connection can replace an idle one.
     func makeRoom(at now: NIODeadline) -> Bool {
@@ -87,11 +92,36 @@ final class ConnectionTable: Sendable {
         return excess < 0 || overdue(at: now) != nil
     }
 
+    /// How many connections the server may accept at a time. With only four, new connections would wait for many seconds while the
+    /// server is busy with open ones.
+    var acceptBatch: Int { min(max(4, -excess / 4), 256) }
+
     /// The number of connections beyond the limit; negative if there is room.
     private var excess: Int {
         let count = connections.withLock(\.open.count)
         guard count >= reserved else { return count - reserved }
-        return count - max(reserved, min(Self.maxConnections, reserved + spareDescriptors() / 4))
+        return count - updateLimit()
+    }
+
+    @discardableResult
+    private func updateLimit() -> Int {
+        let limit = max(reserved, min(Self.maxConnections, reserved + spareDescriptors() / 4))
+        connections.withLock { $0.limit = limit }
+        return limit
+    }
+
+    /// Returns whether there is room to keep a connection open until its next heartbeat.
+    func keep(_ channel: any Channel) -> Bool {
+        let id = ObjectIdentifier(channel)
+        if !connections.withLock({ $0.kept.contains(id) }) { updateLimit() }
+        return connections.withLock { connections in
+            connections.kept.remove(id)
+            guard connections.open.contains(id), connections.kept.count < connections.limit * 3 / 4 else {
+                return false
+            }
+            connections.kept.insert(id)
+            return true
+        }
     }
 
     private func overdue(at now: NIODeadline) -> (any Channel)? { connections.withLock { $0.overdue(at: now) } }
@@ -106,10 +136,12 @@ final class ConnectionTable: Sendable {
     }
 
     /// The whole request of a connection has arrived.
-    /// - Parameter isBrief: Whether it is a ping or a health check, whose response is small.
+    /// - Parameter isBrief: Whether it is a ping, a heartbeat, or a health check, whose response is small.
     func noteRequest(on channel: any Channel, isBrief: Bool) {
         let displaced: (any Channel)? = connections.withLock { connections in
-            guard connections.idle.removeValue(forKey: ObjectIdentifier(channel)) != nil, !isBrief else { return nil }
+            let id = ObjectIdentifier(channel)
+            let wasIdle = connections.idle.removeValue(forKey: id) != nil
+            guard !isBrief, wasIdle || connections.kept.remove(id) != nil else { return nil }
             connections.queries.append(channel)
             return connections.queries.count > maxQueries ? connections.queries.first : nil
         }
@@ -165,6 +197,7 @@ final class AcceptGate: ChannelOutboundHandler {
     init(of table: ConnectionTable) { self.table = table }
 
     func read(context: ChannelHandlerContext) {
+        try? context.channel.syncOptions?.setOption(.maxMessagesPerRead, value: UInt(table.acceptBatch))
         guard context.channel.isActive, !table.makeRoom(at: context.eventLoop.now) else { return context.read() }
         context.eventLoop.assumeIsolated().scheduleTask(in: Self.retryInterval) { self.read(context: context) }
     }

@@ -32,8 +32,20 @@ struct Failure: Error {
             }
     }
 
+    var json: [UInt8] { (try? WireJSON.encode(["error": error])) ?? [] }
+
+    /// The fields that tell the sender of a ping or a heartbeat what to do next.
+    var senderFields: HTTPFields {
+        switch status {
+        case .unauthorized: [.wwwAuthenticate: "Bearer"]
+        case .methodNotAllowed: [.allow: "GET, HEAD, POST"]
+        case .tooManyRequests, .serviceUnavailable: [.retryAfter: "1"]
+        default: [:]
+        }
+    }
+
     var response: Response {
-        var response = Response(status, json: (try? WireJSON.encode(["error": error])) ?? [])
+        var response = Response(status, json: json)
         if status == .unauthorized { response.headers[.wwwAuthenticate] = "Bearer" }
         if status == .tooManyRequests { response.headers[.retryAfter] = "1" }
         return response

@@ -8,7 +8,8 @@ import PhiDetectorService
 import PhiPlatform
 import PhiReceivingService
 
-/// Serves the page, the API, the metrics, and the health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
+/// Serves the page, the API, the metrics, and the health checks of a detector service. It shares no thread with the
+/// service, so no client delays a heartbeat that comes by ZeroMQ.
 package final class HTTPServer: Sendable {
     /// With the port resolved.
     package let address: HTTPAddress
@@ -23,10 +24,16 @@ package final class HTTPServer: Sendable {
         }
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
         let admission = Admission(access, at: address)
+        let progress = CallProgress(of: detector)
+        let batches = CallBatches(of: detector, progress)
+        let heartbeats = HeartbeatRoute(of: detector, admission, access)
         let server = Server(
             childChannelSetup: Self.channel(
-                Routes(of: detector, connections, admission),
-                PingRoutes(detector: detector, admission: admission, access: access), connections),
+                Routes(of: detector, connections, admission), PingRoutes(of: detector, admission, access), connections
+            ) {
+                let limits = ConnectionLimits(in: connections)
+                return [limits, HeartbeatHandler(heartbeats, limits, batches)]
+            },
             configuration: ServerConfiguration(
                 address: .hostname(address.host, port: Int(address.port)), backlog: 4096),
             onServerRunning: { channel in
@@ -34,6 +41,7 @@ package final class HTTPServer: Sendable {
                 try? await channel.eventLoop.submit {
                     try channel.pipeline.syncOperations.addHandler(
                         AcceptBackoffHandler(shouldForwardIOErrorCaught: false), position: .first)
+                    try channel.pipeline.syncOperations.addHandler(progress, position: .first)
                     try channel.pipeline.syncOperations.addHandler(AcceptGate(of: connections))
                 }.get()
                 continuation.yield(channel.localAddress?.port)
@@ -64,7 +72,11 @@ package final class HTTPServer: Sendable {
         self.address = bound
     }
 
-    private static func channel(_ routes: Routes, _ pings: PingRoutes, _ connections: ConnectionTable) -> HTTP1Channel {
+    /// - Parameter handlers: Makes the handlers of a new connection, which see each request before the routes do.
+    private static func channel(
+        _ routes: Routes, _ pings: PingRoutes, _ connections: ConnectionTable,
+        handlers: @escaping @Sendable () -> [any RemovableChannelHandler]
+    ) -> HTTP1Channel {
         let size = ConnectionLimits.maxSize
         return HTTP1Channel(
             responder: { (request, writer: consuming ResponseWriter, channel) in
@@ -84,7 +96,7 @@ package final class HTTPServer: Sendable {
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },
             configuration: .init(
-                additionalChannelHandlers: [ConnectionLimits(in: connections)],
+                additionalChannelHandlers: handlers(),
                 httpDecoderConfiguration: .init(
                     maxHeaderFieldSize: size, maxHeaderListSize: size, maxHeaderFieldCount: 100)))
     }
@@ -107,14 +119,14 @@ package final class HTTPServer: Sendable {
 extension Channel {
     /// The system knows when a request has arrived, even if this process was frozen then.
     fileprivate var timeSinceLastByte: Duration {
-        get async {
-            guard let socket = self as? any SocketOptionProvider, let (level, name) = TCPTimes.option else {
-                return .zero
-            }
-            let times: EventLoopFuture<TCPTimes> = socket.unsafeGetSocketOption(
-                level: SocketOptionLevel(level), name: name)
-            return (try? await times.get())?.sinceLastByte ?? .zero
+        get async { (try? await tcpTimes.get())?.sinceLastByte ?? .zero }
+    }
+
+    var tcpTimes: EventLoopFuture<TCPTimes> {
+        guard let socket = self as? any SocketOptionProvider, let (level, name) = TCPTimes.option else {
+            return eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
         }
+        return socket.unsafeGetSocketOption(level: SocketOptionLevel(level), name: name)
     }
 }
 

@@ -118,7 +118,8 @@ struct Routes: Sendable {
         case .unknown:
             connections.count(.unknownPath)
             throw ControlError(
-                .unknownRequest, "unknown path: use /, /metrics, /livez, /readyz, or one of /api/v1/openapi.yaml")
+                .unknownRequest,
+                "unknown path: use /, /heartbeat/GROUP/NODE, /metrics, /livez, /readyz, or one of /api/v1/openapi.yaml")
         }
     }
 

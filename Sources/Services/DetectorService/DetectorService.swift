@@ -68,7 +68,8 @@ package final class DetectorService: Service {
 
         let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
-            requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: clocks.now),
+            requests: requests, pings: try PingInbox(), calls: try CallInbox(), publisher: inputs,
+            report: LoopReport(at: clocks.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access,
             configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger),
             losses: StoredLosses(inState: configuration.state), clocks: clocks,
@@ -196,5 +197,6 @@ package final class DetectorService: Service {
         stopPublisher.signal()
         publisher.join()
         monitor.links.pings.close()
+        monitor.links.calls.close()
     }
 }

@@ -8,6 +8,7 @@ struct ServiceLinks: Sendable {
     /// To the detector loop.
     let requests: Mailbox<DetectorLoopInput>
     let pings: PingInbox
+    let calls: CallInbox
     /// To the event publisher.
     let publisher: Mailbox<EventPublisherInput>
     let report: LoopReport

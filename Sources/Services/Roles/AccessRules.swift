@@ -77,6 +77,8 @@ package struct AccessRules: Sendable {
 
     package func knows(_ fingerprint: String) -> Bool { listed[fingerprint] != nil || revoked.contains(fingerprint) }
 
+    package func isRevoked(_ token: BearerToken) -> Bool { !revoked.isEmpty && revoked.contains(token.fingerprint) }
+
     package var hasTokens: Bool { !tokens.isEmpty }
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
     package subscript(number: Int?) -> Holder? { number.flatMap { holders.indices.contains($0) ? holders[$0] : nil } }

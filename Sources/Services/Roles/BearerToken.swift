@@ -12,7 +12,9 @@ package struct BearerToken: Sendable {
     package init() { text = Self.prefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) }
 
     /// The first word of its line in the file of tokens.
-    package var writtenHash: String { Self.hashPrefix + hexadecimal(hash) }
+    package var writtenHash: String { Self.written(hash: hash) }
+
+    static func written(hash: [UInt8]) -> String { hashPrefix + hexadecimal(hash) }
 
     static func hash(writtenAs word: String) -> [UInt8]? {
         let digits = word.dropFirst(hashPrefix.count).compactMap(\.hexDigitValue)

@@ -16,6 +16,9 @@ package struct InvitedKeys: ~Copyable {
         package let expires: Timestamp?
         /// The name of its role file, and its line there. A node that also subscribes has a second such line.
         package fileprivate(set) var line: String
+        /// Whether it is a token for HTTP, and not a key for ZeroMQ.
+        package let isForHTTP: Bool
+        /// The first word of its line.
         fileprivate let key: String
     }
     static let marker = "invited"
@@ -40,12 +43,18 @@ package struct InvitedKeys: ~Copyable {
     }
     deinit { close(lock) }
 
+    /// The invitations that have a key.
     /// - Throws: If one of their role files is invalid, because the detector would then ignore each change of it.
-    package func entries() throws -> [Entry] {
+    package func entries() throws -> [Entry] { try entries(as: Self.roles) }
+
+    /// The invitations for HTTP. A cluster shares them together with all other tokens.
+    package func tokenEntries() throws -> [Entry] { try entries(as: [.tokens]) }
+
+    private func entries(as roles: [Role]) throws -> [Entry] {
         let revoked = try revocations.read()
         var entries: [Entry] = []
         var positions: [String: Int] = [:]
-        for role in Self.roles {
+        for role in roles {
             var seen = revoked
             for path in folders.map({ "\($0)/\(role.rawValue)" }) {
                 for entry in try Self.entries(in: RoleFolder.text(of: path), as: role, at: path)
@@ -86,23 +95,28 @@ package struct InvitedKeys: ~Copyable {
         let texts = Self.lines(in: text)
         return file.lines.compactMap { line -> Entry? in
             let words = line.name.split(separator: " ")
-            guard words.count >= 3, words[0] == Self.marker, let key = CurvePublicKey(bytes: line.credential) else {
-                return nil
+            guard words.count >= 3, words[0] == Self.marker else { return nil }
+            let text = texts.dropFirst(line.number - 1).first ?? ""
+            var purposes = line.rights.nodes.map(\.description)
+            if !line.rights.requests.isEmpty {
+                purposes.append(line.rights.requests == [.read] ? "subscriber" : "operator")
             }
-            let reader = line.rights.requests == [.read] ? "subscriber" : "operator"
             return Entry(
-                name: String(words[1]), fingerprint: key.fingerprint,
-                purpose: role == .publishers ? line.rights.nodes.map(\.description).joined(separator: ",") : reader,
+                name: String(words[1]), fingerprint: fingerprint(of: line.credential),
+                purpose: purposes.joined(separator: ","),
                 expires: line.validity.upperBound == .max
                     ? nil : Timestamp(unixNanoseconds: line.validity.upperBound),
-                line: "\(role.rawValue) \(texts.dropFirst(line.number - 1).first ?? "")", key: key.description)
+                line: "\(role.rawValue) \(text)", isForHTTP: role.hasHashes,
+                key: role.hasHashes
+                    ? BearerToken.written(hash: line.credential)
+                    : CurvePublicKey(bytes: line.credential)?.description ?? text)
         }
     }
 
     /// - Returns: Its name, with a number if another invitation has that name.
     package func add(_ invitation: Invitation, named wish: String, expiring: Timestamp?) throws -> String {
-        let taken = Set(try entries().map(\.name))
-        let name = (1...).lazy.map { $0 == 1 ? wish : "\(wish).\($0)" }.first { !taken.contains($0) } ?? wish
+        // A mistake in the file of tokens must not keep a machine from being invited.
+        let name = Self.freeName(like: wish, among: try entries() + ((try? tokenEntries()) ?? []))
         // A subscriber that sends alerts also asks for the state of nodes, which the file 'watchers' does not allow.
         let (role, rights): (Role, String) =
             switch invitation.purpose {
@@ -110,19 +124,41 @@ package struct InvitedKeys: ~Copyable {
             case .subscriber: (.operators, "read")
             case .operator: (.operators, "*")
             }
-        let expiry = expiring.map { " expires=\($0.description.prefix(19))Z" } ?? ""
-        try edit(role) { $0.append("\(invitation.key.publicKey) \(rights)\(expiry) \(Self.marker) \(name)") }
+        let key = invitation.key.publicKey.description
+        try edit(role) { $0.append(Self.line(key, rights, named: name, expiring: expiring)) }
         if invitation.alsoSubscribes {
-            try edit(.operators) { $0.append("\(invitation.key.publicKey) read\(expiry) \(Self.marker) \(name)") }
+            try edit(.operators) { $0.append(Self.line(key, "read", named: name, expiring: expiring)) }
         }
         return name
+    }
+
+    /// - Parameter rights: As the file `tokens` has them.
+    /// - Returns: Its name, with a number if another invitation has that name.
+    package func add(_ token: BearerToken, rights: [String], named wish: String, expiring: Timestamp?) throws -> String
+    {
+        let name = Self.freeName(like: wish, among: try entries() + tokenEntries())
+        let line = Self.line(token.writtenHash, rights.joined(separator: ","), named: name, expiring: expiring)
+        // One invalid line would make the detector ignore the whole file.
+        do { _ = try RoleFile(parsing: line, as: .tokens) } catch { throw InvalidSecurity(error.reason) }
+        try edit(.tokens) { $0.append(line) }
+        return name
+    }
+
+    private static func freeName(like wish: String, among entries: [Entry]) -> String {
+        let taken = Set(entries.map(\.name))
+        return (1...).lazy.map { $0 == 1 ? wish : "\(wish).\($0)" }.first { !taken.contains($0) } ?? wish
+    }
+
+    private static func line(_ key: String, _ rights: String, named name: String, expiring: Timestamp?) -> String {
+        let expiry = expiring.map { " expires=\($0.description.prefix(19))Z" } ?? ""
+        return "\(key) \(rights)\(expiry) \(marker) \(name)"
     }
 
     /// Also removes the lines that someone has added for its key by hand.
     package func revoke(_ entry: Entry) throws {
         try revocations.add([entry.fingerprint])
         for folder in folders {
-            for role in Role.allCases where !role.hasHashes {
+            for role in Role.allCases where role.hasHashes == entry.isForHTTP {
                 try edit(role, in: folder) { $0.removeAll { $0.drop(while: \.isWhitespace).hasPrefix(entry.key) } }
             }
         }

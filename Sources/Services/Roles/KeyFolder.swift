@@ -106,6 +106,11 @@ package struct KeyFolder {
     /// The addresses at which the detectors of the cluster listen.
     package var clusterAddresses: [DetectorAddress] { lines(of: "cluster").compactMap { DetectorAddress($0) } }
 
+    /// The URL under which clients reach the detector, for `phi invite --http`; nil if the detector serves no HTTP.
+    package var httpURL: String? { lines(of: "http").first }
+
+    package func keep(httpURL: String?) throws { try keep(httpURL.map { [$0] } ?? [], in: "http") }
+
     /// Empty if the file is missing.
     package func lines(of name: String) -> [String] {
         (readText(of: "\(path)/\(name)", size: 1 << 20) ?? "").split(whereSeparator: \.isNewline).map(String.init)

@@ -31,7 +31,10 @@ import Testing
         }
         let dialects = paths?.compactMap { PingURL.Dialect(of: "/" + $0) } ?? []
         #expect(Set(dialects) == Set(PingURL.Dialect.allCases))
+        let heartbeats = paths?.count { HeartbeatURL.matches("/" + $0) } ?? 0
+        #expect(heartbeats == 2)
         #expect(
-            paths?.dropLast(dialects.count).sorted() == (API.Operation.allCases.map(\.rawValue) + ["events"]).sorted())
+            paths?.dropLast(heartbeats + dialects.count).sorted()
+                == (API.Operation.allCases.map(\.rawValue) + ["events"]).sorted())
     }
 }

@@ -185,6 +185,8 @@ package struct TCPTimes: Sendable {
 
     /// The time since the system has last received data. This is `tcpi_last_data_recv`.
     package var sinceLastByte: Duration { .milliseconds(words[13]) }
+    /// For a socket that listens: the number of connections that wait to be accepted. Linux reports it as `tcpi_unacked`.
+    package var waitingConnections: Int { Int(words[6]) }
 }
 
 /// An IPv4 or IPv6 address with its port.

@@ -15,6 +15,7 @@ struct InvitationUsers {
         let name: String
         let key: String
         let rights: [String]
+        let http: Bool
         let expires: Timestamp?
         let nodes: [User]
     }
@@ -38,7 +39,7 @@ struct InvitationUsers {
         let rows = entries.map {
             Row(
                 name: $0.name, key: $0.fingerprint, rights: $0.purpose.split(separator: ",").map(String.init),
-                expires: $0.expires, nodes: byKey[$0.fingerprint] ?? [])
+                http: $0.isForHTTP, expires: $0.expires, nodes: byKey[$0.fingerprint] ?? [])
         }
         if asJSON { return Console.print(try WireJSON.encode(["invitations": rows])) }
         guard !rows.isEmpty else { return Console.note("there are no invitations") }
@@ -46,7 +47,8 @@ struct InvitationUsers {
         let cells = rows.map { row in
             let end = row.expires.map { times.format($0) + ($0 < .now ? " (expired)" : "") }
             let users = Self.phrase(row.nodes.filter { $0.state != .left }, limit: 3)
-            return [row.name, row.key, row.rights.joined(separator: ","), end ?? "never", users ?? "-"]
+            let rights = row.rights.joined(separator: ",") + (row.http ? " (HTTP)" : "")
+            return [row.name, row.key, rights, end ?? "never", users ?? "-"]
         }
         for line in aligned([["NAME", "KEY", "FOR", "EXPIRES", "NODES"]] + cells) { Console.print(line) }
     }

@@ -14,13 +14,15 @@ struct InviteCommand: ParsableCommand {
         abstract: "Print the line with which other machines join this detector, or list and revoke invitations.",
         discussion: """
             Run it on the machine of a detector that was started with --listen. It adds a new key to the detector's role files, \
-            and prints 'phi join TOKEN'. Any number of machines can use one token.
+            and prints 'phi join TOKEN'. Any number of machines can use one token. With --http, it prints a token for programs \
+            that use HTTP, and a line of curl.
 
             The token is a secret. Whoever has it can do what the invitation allows, until it expires or you revoke it. Both \
             also cut off the machines that have joined with it.
 
             Examples:
             phi invite web 'jobs/web-*' --state fleet
+            phi invite --http api --state fleet
             phi invite --operator --name laptop --expires 90d --state fleet
             phi invite --revoke web --state fleet
             """)
@@ -36,6 +38,8 @@ struct InviteCommand: ParsableCommand {
         name: .customLong("operator"),
         help: "Invite an operator, who may also tune, pause, forget, record, and make backups.")
     var isOperator = false
+    @Flag(help: "Invite programs that send or follow by HTTP: print a bearer token, and a line of curl that uses it.")
+    var http = false
     @Option(help: "A name for lists, logs, and --revoke (default: the first group or node, or the role).")
     var name: String?
     @Option(
@@ -45,7 +49,8 @@ struct InviteCommand: ParsableCommand {
     var expires: Duration?
     @Option(
         help: ArgumentHelp(
-            "The name or address at which others reach the detector (repeatable; default: that of --listen, and those of its cluster).",
+            "The name or address at which others reach the detector (repeatable; default: that of --listen, and those of its cluster). "
+                + "With --http, it is a URL (default: external_url).",
             valueName: "host[:port]"))
     var address: [String] = []
     @Flag(help: "List the invitations, and the nodes that use them. Their tokens are not kept.")
@@ -69,8 +74,8 @@ struct InviteCommand: ParsableCommand {
             throw ValidationError("name some nodes, or use one of --subscriber, --operator, --list, and --revoke")
         }
         if json, !list { throw ValidationError("--json needs --list") }
-        if list || revoke != nil, name != nil || expires != nil || !address.isEmpty {
-            throw ValidationError("--name, --expires, and --address are for a new invitation")
+        if list || revoke != nil, name != nil || expires != nil || !address.isEmpty || http {
+            throw ValidationError("--name, --expires, --address, and --http are for a new invitation")
         }
         for pattern in patterns {
             _ = try Parsing.explained { try NodePattern(pattern) }
@@ -81,8 +86,9 @@ struct InviteCommand: ParsableCommand {
         if let name, !Self.isWord(name) || name.contains("=") || name == "#" || name.utf8.count > Self.maxNameLength {
             throw ValidationError("--name must be one word of at most \(Self.maxNameLength) bytes, without '='")
         }
-        if let address = address.first(where: { DetectorAddress($0) == nil }) {
-            throw ValidationError("--address must be HOST or HOST:PORT, found \"\(address)\"")
+        for text in address where http ? !CurlLines.isURL(text) : DetectorAddress(text) == nil {
+            let form = http ? "a URL such as https://phi.example.org" : "HOST or HOST:PORT"
+            throw ValidationError("--address must be \(form), found \"\(text)\"")
         }
     }
 
@@ -99,18 +105,38 @@ struct InviteCommand: ParsableCommand {
             Console.error(
                 "the detector last started without --listen, so no invitation works: add --listen \(detector.address)")
         }
-        if list { return try InvitationUsers(inState: path).show(keys.entries(), asJSON: json) }
+        if list { return try InvitationUsers(inState: path).show(allEntries(in: keys), asJSON: json) }
         if let revoke { return try self.revoke(revoke, in: keys, InvitationUsers(inState: path)) }
 
         for word in nodes where ["list", "revoke", "operator", "subscriber"].contains(word) {
             Console.warn("this invites a group with the name \(word): for the option, write 'phi invite --\(word)'")
         }
-        let role: Invitation.Purpose = subscriber ? .subscriber : .operator
+        if http { try inviteByHTTP(in: keys, folder) } else { try inviteWithKey(in: keys, folder) }
+    }
+
+    private var purpose: Invitation.Purpose {
+        if !patterns.isEmpty { return .nodes(patterns) }
+        return subscriber ? .subscriber : .operator
+    }
+
+    private var wishedName: String {
+        if let name { return name }
+        guard let pattern = patterns.first else { return "\(purpose)" }
+        let word = pattern.replacing("/*", with: "").map { $0.isLetter || $0.isNumber || "/._".contains($0) ? $0 : "-" }
+        let trimmed = String(word.drop { $0 == "-" }).cut(to: Self.maxNameLength)
+        return trimmed.isEmpty ? "nodes" : trimmed
+    }
+
+    private func end() -> Timestamp? {
+        expires.map { Timestamp(unixNanoseconds: Timestamp.now.unixNanoseconds.addingSaturated($0.nanoseconds)) }
+    }
+
+    private func inviteWithKey(in keys: borrowing InvitedKeys, _ folder: KeyFolder) throws {
+        let detector = try folder.read()
         let stated = address.compactMap { DetectorAddress($0, defaultPort: detector.address.port) }
         var invitation = Invitation(
-            to: stated.first ?? detector.address.advertised,
-            server: detector.key,
-            key: try CurveSecretKey(), purpose: patterns.isEmpty ? role : .nodes(patterns))
+            to: stated.first ?? detector.address.advertised, server: detector.key, key: try CurveSecretKey(),
+            purpose: purpose)
         invitation.alsoSubscribes = subscriber && !patterns.isEmpty
         invitation.others =
             stated.isEmpty
@@ -118,34 +144,65 @@ struct InviteCommand: ParsableCommand {
         guard invitation.token.count <= Invitation.maxLength else {
             throw ValidationError("too many nodes for one token: use patterns")
         }
-        let first = patterns.first?.replacing("/*", with: "").map {
-            $0.isLetter || $0.isNumber || "/._".contains($0) ? $0 : "-"
-        }
-        let wish = name ?? first.map { String($0.drop { $0 == "-" }).cut(to: Self.maxNameLength) } ?? "\(role)"
-        let end = expires.map {
-            Timestamp(unixNanoseconds: Timestamp.now.unixNanoseconds.addingSaturated($0.nanoseconds))
-        }
-        let given = try keys.add(invitation, named: wish.isEmpty ? "nodes" : wish, expiring: end)
-        // The detector reads its role files within this time, so the token works as soon as it is printed.
-        usleep(500_000)
-        Console.note(
-            "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)\(state.map { " --state \($0)" } ?? "")' ends that."
-        )
+        let end = end()
+        announce(try keys.add(invitation, named: wishedName, expiring: end))
         if stated.isEmpty, detector.address.takesAllAddresses {
             Console.note(
                 "Machines will connect to \(invitation.address). If they need another address or a name, use --address."
             )
         }
         if let end {
-            Console.note(
-                "It expires at \(TimeText(isUTC: false, today: .now).format(end)), also for the machines that have joined by then."
-            )
+            Console.note("It expires at \(Self.text(of: end)), also for the machines that have joined by then.")
         }
         Console.print("phi join \(invitation.token)")
     }
 
+    private func inviteByHTTP(in keys: borrowing InvitedKeys, _ folder: KeyFolder) throws {
+        guard let url = folder.httpURL else {
+            throw InvalidSecurity("the detector served no HTTP at its last start: start it with --http HOST:PORT")
+        }
+        let token = BearerToken()
+        let lines = CurlLines(token, to: address.isEmpty ? [url] : address)
+        let rights = isOperator ? ["*"] : patterns + (subscriber ? ["read"] : [])
+        let end = end()
+        announce(try keys.add(token, rights: rights, named: wishedName, expiring: end))
+        if let end { Console.note("It expires at \(Self.text(of: end)).") }
+        if address.isEmpty, url.contains(/^http:\/\/(127\.|\[::1\])/) {
+            Console.note(
+                "The URL works only on this machine. For others, put a TLS proxy in front, and set external_url.")
+        }
+        if !patterns.isEmpty {
+            let receivers =
+                address.isEmpty && folder.clusterAddresses.count > 1 ? ", to each detector of the cluster" : ""
+            Console.note("Send the heartbeat every second\(receivers). To say goodbye, add /leave to its path.")
+        }
+        let sending = patterns.first.map(lines.sending) ?? []
+        for line in [token.text] + sending + (subscriber || isOperator ? lines.following : []) { Console.print(line) }
+    }
+
+    /// Says what the new invitation allows.
+    private func announce(_ name: String) {
+        // The detector reads its role files within this time, so the token works as soon as it is printed.
+        usleep(500_000)
+        let rights = purpose.rights(alsoSubscribing: subscriber)
+        Console.note(
+            "This token is a secret: whoever has it can \(rights). 'phi invite --revoke \(name)\(state.map { " --state \($0)" } ?? "")' ends that."
+        )
+    }
+
+    private static func text(of time: Timestamp) -> String { TimeText(isUTC: false, today: .now).format(time) }
+
+    /// A mistake in the file of tokens must not keep a key from being listed or revoked.
+    private func allEntries(in keys: borrowing InvitedKeys) throws -> [InvitedKeys.Entry] {
+        var entries = try keys.entries()
+        do { entries += try keys.tokenEntries() } catch {
+            Console.error("the invitations for HTTP are left out: \(error)")
+        }
+        return entries
+    }
+
     private func revoke(_ name: String, in keys: borrowing InvitedKeys, _ users: InvitationUsers) throws {
-        let entries = try keys.entries()
+        let entries = try allEntries(in: keys)
         guard let entry = entries.first(where: { $0.name == name || $0.fingerprint == name }) else {
             Console.error("no invitation has this name or key: 'phi invite --list' shows them")
             throw ExitCode(1)
@@ -156,7 +213,9 @@ struct InviteCommand: ParsableCommand {
         Console.print(
             "Revoked \(entry.name) (\(entry.fingerprint)). The detector refuses its key within a few seconds.")
         if let living = users.living(with: entry) {
-            Console.print("That cuts off \(living). Join again on their machines, and restart them.")
+            let remedy =
+                entry.isForHTTP ? "Give them another token." : "Join again on their machines, and restart them."
+            Console.print("That cuts off \(living). \(remedy)")
         }
         let alike = entries.filter { $0.purpose == entry.purpose && $0.fingerprint != entry.fingerprint }.map(\.name)
         if !alike.isEmpty {

@@ -64,12 +64,16 @@ struct DetectorProcess {
         let (http, binding) = try await startHTTP()
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
+        configuration.leaveURL(ofHTTPAt: http?.address)
         service.cluster?.state(effective, access)
         let reloads = ReloadOnHangUp(
             hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger
-        ) { [onReload, access] in
+        ) { [onReload, access, start = configuration] in
             try onReload()
             service.reload($0)
+            var reloaded = start
+            reloaded.externalURL = $0.configuration.externalURL
+            reloaded.leaveURL(ofHTTPAt: http?.address)
             service.cluster?.state($1, access)
             http?.show(yaml: $1.yaml, pending: $0.refused)
         }
@@ -137,6 +141,17 @@ extension ClusterLink {
         // An invitation has one key for all detectors.
         if access.settings.listen != nil { common["security.key"] = [access.listenFingerprint ?? ""] }
         settings.withLock { $0 = common.mapValues { String(PhiDurableFiles.fingerprint($0).prefix(8)) } }
+    }
+}
+
+extension ServiceConfiguration {
+    /// Leaves the URL that `phi invite --http` prints. A full disk must not keep the detector from running, so an error is ignored.
+    fileprivate func leaveURL(ofHTTPAt address: HTTPAddress?) {
+        guard security.listen != nil, let state else { return }
+        let url = address.flatMap {
+            (externalURL == .off ? .automatic : externalURL).resolved(servingAt: $0.description)
+        }
+        try? KeyFolder(inState: state).keep(httpURL: url)
     }
 }
 

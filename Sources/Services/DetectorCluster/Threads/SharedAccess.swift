@@ -101,6 +101,7 @@ struct SharedAccess {
         }
         do {
             let local = try keys.secrets()
+            let revoked = try folder.revocations.read()
             // An editor may be about to put the file back.
             guard exchange(&lastSecrets, with: local) == local else { return Array(marks.values) }
             var remote: [String: String] = [:]
@@ -115,14 +116,18 @@ struct SharedAccess {
                 let own = local[id] ?? ""
                 let theirs = remote[id]
                 // If both sides have changed a line, a removal wins, and else the cluster does.
+                let isRevoked = revoked.contains(String(id.drop { $0 != "/" }.dropFirst()))
                 let isOwnNewer =
                     marks[id] != nil && mark(id, own) != marks[id]
                     && (theirs.map { mark(id, $0) } == marks[id] || own.isEmpty)
-                guard let theirs, own == theirs || !isOwnNewer else {
+                guard let theirs, own == theirs || !(isOwnNewer || isRevoked && own.isEmpty) else {
                     changes.append(.put(.secret(id: id, line: own)))
                     continue
                 }
                 if own == theirs { marks[id] = mark(id, theirs) } else { adopted[id] = theirs }
+            }
+            for entry in try keys.tokenEntries() where adopted["tokens/\(entry.fingerprint)"] == "" {
+                try keys.revoke(entry)
             }
             try keys.setSecrets(adopted)
             for (id, line) in adopted { marks[id] = mark(id, line) }

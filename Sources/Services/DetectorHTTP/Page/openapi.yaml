@@ -402,6 +402,40 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
+  /heartbeat/{group}/{node}:
+    servers: [{url: /}]
+    parameters:
+      - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: shop}
+      - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: web-1}
+      - {$ref: "#/components/parameters/interval"}
+      - {$ref: "#/components/parameters/life"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getHeartbeat
+      summary: A heartbeat of a service. docs/reference/http.md has the rules
+      responses: {"200": {$ref: "#/components/responses/Heard"}, default: {$ref: "#/components/responses/Error"}}
+    post:
+      operationId: postHeartbeat
+      summary: A heartbeat of a service. docs/reference/http.md has the rules
+      responses: {"200": {$ref: "#/components/responses/Heard"}, default: {$ref: "#/components/responses/Error"}}
+  /heartbeat/{group}/{node}/{suffix}:
+    servers: [{url: /}]
+    parameters:
+      - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: shop}
+      - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: web-1}
+      - {name: suffix, in: path, required: true, schema: {enum: [leave, fail]}, example: leave}
+      - {$ref: "#/components/parameters/interval"}
+      - {$ref: "#/components/parameters/life"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getHeartbeatWithSuffix
+      summary: A goodbye, or a failure report
+      responses: {"200": {$ref: "#/components/responses/Heard"}, default: {$ref: "#/components/responses/Error"}}
+    post:
+      operationId: postHeartbeatWithSuffix
+      summary: A goodbye, or a failure report
+      requestBody: {description: The reason of a failure, content: {text/plain: {schema: {type: string}}}}
+      responses: {"200": {$ref: "#/components/responses/Heard"}, default: {$ref: "#/components/responses/Error"}}
   /beat/{group}/{node}:
     servers: [{url: /}]
     parameters:
@@ -535,7 +569,7 @@ paths:
       responses: {2XX: {$ref: "#/components/responses/Pushed"}, default: {$ref: "#/components/responses/Pushed"}}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: From `phi keygen --token`}
+    token: {type: http, scheme: bearer, description: From `phi invite --http` or `phi keygen --token`}
   parameters:
     group: {name: group, in: query, schema: {type: string}}
     pattern: {name: node, in: query, description: A pattern of names, schema: {type: string}, example: "edge/*"}
@@ -545,6 +579,8 @@ components:
     secret: {name: secret, in: path, required: true, description: From `phi keygen --ping`, schema: {type: string}, example: 728b3763-ea80-4113-9fc0-f49b3adf226a}
     suffix: {name: suffix, in: path, required: true, schema: {type: string, pattern: "^(start|log|fail|leave|[0-9]{1,3})$"}, example: fail}
     every: {name: every, in: query, description: The job's interval, schema: {type: string}, example: 1d}
+    interval: {name: every, in: query, description: The time between heartbeats, schema: {type: string}, example: 1s}
+    life: {name: life, in: query, description: Any text that differs at each start of the program, schema: {type: string}, example: 1767225600-4711}
     schedule: {name: schedule, in: query, description: The job's cron expression, schema: {type: string}, example: "0 3 * * *"}
     tz: {name: tz, in: query, description: The time zone of the schedule, schema: {type: string}, example: Europe/Berlin}
     grace: {name: grace, in: query, description: How long after its due time a run may end, schema: {type: string}, example: 1h}
@@ -554,6 +590,7 @@ components:
   requestBodies:
     Output: {description: Any text. Its end is kept with the run, and a failure quotes it, content: {text/plain: {schema: {type: string}}}}
   responses:
+    Heard: {description: The heartbeat was passed to the detector, content: {text/plain: {schema: {type: string}}}}
     Pinged: {description: The detector has the ping, content: {text/plain: {schema: {type: string}}}}
     PingRefused: {description: "400: invalid. 404: unknown secret. 421: another shard. 429, 503: try again", content: {text/plain: {schema: {type: string}}}}
     Pushed:
@@ -564,7 +601,7 @@ components:
     Error:
       description: |
         400: invalid. 401: no valid token. 403: no right, or from another site. 404: no such node. 409: not possible now.
-        410: the events are gone. 429: busy. 503: the detector is starting or stalled.
+        410: the events are gone. 421: another shard. 429: busy. 503: the detector is starting or stalled.
       content:
         application/json:
           schema:

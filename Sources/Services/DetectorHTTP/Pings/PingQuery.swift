@@ -12,7 +12,6 @@ struct PingQuery {
     /// One sentence for each wrong parameter.
     private(set) var problems: [String] = []
 
-    private static let maxLabels = 16
     // A literal is compiled each time it is evaluated. Threads can share one that has no closures.
     private nonisolated(unsafe) static let uuid = /[0-9A-Fa-f]{8}(?:-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}/
 
@@ -54,20 +53,8 @@ struct PingQuery {
         case let key?: try options.set(key, to: text)
         case nil where name == "every": interval = try JobOptions.time(text, name).nanoseconds
         case nil where name == "create": asksToCreate = text == "1"
-        case nil: if dialect == .native || text.contains("=") { try add(label: text) }
+        case nil: if dialect == .native || text.contains("=") { try labels.add(label: text) }
         }
-    }
-
-    private mutating func add(label text: String) throws {
-        let label = try LabelPattern(text)
-        guard let value = label.value else {
-            throw InvalidJobOption(
-                "the label \"\(text.escapingControls)\" has no value: write, for example, label=team=storage")
-        }
-        guard labels.count < Self.maxLabels else {
-            throw InvalidJobOption("there are too many labels: send at most \(Self.maxLabels)")
-        }
-        labels[label.name] = value
     }
 
     /// A schedule whose zone is unknown here gets the default zone.

@@ -3,16 +3,21 @@ import HummingbirdCore
 import NIOCore
 import PhiAccrual
 import PhiDetectorService
-import PhiEventLoop
 import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiRoles
 
 /// Admits pings, passes them to the detector, and answers as the service does whose form the URL has. No path reaches a log.
 struct PingRoutes: Sendable {
-    let detector: ServedDetector
-    let admission: Admission
-    let access: AccessControl
+    private let detector: ServedDetector
+    private let senders: SenderAdmission
+    private let access: AccessControl
+
+    init(of detector: ServedDetector, _ admission: Admission, _ access: AccessControl) {
+        self.detector = detector
+        self.access = access
+        senders = SenderAdmission(admission: admission, access: access, noun: "ping")
+    }
 
     /// - Parameter age: For how long the request has waited in the system's queues.
     func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from address: String?) async
@@ -24,10 +29,10 @@ struct PingRoutes: Sendable {
             let hasLostStore = detector.monitor?.hasLostStore == true
             response = url.dialect.success(isCreated: isCreated, hasLostStore: hasLostStore)
         } catch {
-            response = url.dialect.response(to: Failure(error))
+            let failure = Failure(error)
+            response = url.dialect.response(to: failure)
+            for field in failure.senderFields { response.headers[field.name] = field.value }
         }
-        if response.status == .methodNotAllowed { response.headers[.allow] = "GET, HEAD, POST" }
-        if response.status.code == 429 || response.status.code == 503 { response.headers[.retryAfter] = "1" }
         // Whoever has the secret may use it from a page.
         if url.secret != nil { response.headers[.accessControlAllowOrigin] = "*" }
         return response
@@ -44,16 +49,12 @@ struct PingRoutes: Sendable {
         // The secret may be revoked while the ping is delivered.
         let owner = url.secret.flatMap { access.rules[pingSecret: $0] }
         let target = try url.secret.map { try self.target(of: $0, from: address) }
-        let holder = target == nil ? try holder(of: request, from: address) : nil
+        let holder = target == nil ? try senders.holder(of: request, from: address) : nil
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
         var isNew = false
         if let ping = asked.ping {
             isNew = try await deliver(ping, age: age, of: holder, from: address)
-            if let sender = holder ?? owner {
-                access.noteAdmission(of: ping.node.identity, with: sender, from: nil, isWatched: true)
-            } else if target == nil {
-                access.noteAdmissionWithoutKey(of: ping.node.identity)
-            }
+            if owner != nil || target == nil { senders.noteAdmission(of: ping.node.identity, with: holder ?? owner) }
         }
         if let problem = asked.problem {
             throw ControlError(
@@ -66,27 +67,11 @@ struct PingRoutes: Sendable {
     private func deliver(_ ping: Ping, age: Duration, of holder: AccessRules.Holder?, from address: String?)
         async throws -> Bool
     {
-        if let holder, !holder.rights.mayPublish(for: ping.node.identity) {
-            let reason = "the token needs a pattern that covers \(ping.node.identity) in the file 'tokens'"
-            access.problems.noteRefusal(
-                of: .node(ping.node.identity), holder: holder.fingerprint, at: MonotonicClock.now,
-                "\(ping.node.identity) is refused: \(reason)")
-            throw refusal(.forbidden, by: holder.name, at: address, reason)
-        }
+        try senders.check(holder, sendingFor: ping.node.identity, from: address)
         let (phase, monitor) = detector.state.withLock { $0 }
-        switch phase == .running ? await monitor?.send(ping, age: age) ?? .noAnswer : .noAnswer {
-        case .accepted: return false
-        case .registered: return true
-        case .otherShard:
-            throw Failure(
-                .misdirectedRequest, .refused, "the node is in the shard of another detector: send the ping there")
-        case .refused(let limit):
-            throw Failure(.tooManyRequests, .busy, "the node is new, and the detector has reached \(limit.rawValue)")
-        case .notShared:
-            throw Failure(
-                .serviceUnavailable, .refused, "the detector cannot reach its cluster: try again, or try another one")
-        case .noAnswer: throw Failure.noAnswer
-        }
+        let outcome = phase == .running ? await monitor?.send(ping, age: age) ?? .noAnswer : .noAnswer
+        if let failure = Failure(outcome, shardAdvice: "send the ping there") { throw failure }
+        return outcome == .registered
     }
 
     private func target(of secret: String, from address: String?) throws(Failure) -> PingTarget {
@@ -96,33 +81,8 @@ struct PingRoutes: Sendable {
             holder?.lapse
             ?? "unknown secret: add the line of 'phi keygen --ping' to \(access.settings.place(of: .pings))"
         access.noteRefusal(of: BearerToken(secret))
-        _ = refusal(.notFound, by: holder?.name, at: address, reason)
+        _ = senders.refusal(.notFound, by: holder?.name, at: address, reason)
         throw Failure(.notFound, .unknownNode, "not found")
-    }
-
-    /// - Returns: Nil if the request needs no token, and has none.
-    private func holder(of request: HTTPRequest, from address: String?) throws(Failure) -> AccessRules.Holder? {
-        let need: Admission.Need = request.headerFields[.authorization] != nil && admission.hasTokens ? .token : .read
-        do {
-            if let holder = try admission.admit(request, needing: need, from: address) { return holder }
-        } catch {
-            if let token = request.headerFields[.authorization]?.split(separator: " ").last {
-                access.noteRefusal(of: BearerToken(String(token)))
-            }
-            throw error
-        }
-        // Any site can make a browser load a URL, also by a redirect, after which the request seems to come from no site.
-        let language = request.headerFields[.acceptLanguage]
-        guard ["Sec-Fetch-Site", "Origin", "Referer"].allSatisfy({ request[field: $0] == nil }), language ?? "*" == "*"
-        else { throw refusal(.forbidden, at: address, "a browser cannot send a ping without a token: use curl") }
-        return nil
-    }
-
-    private func refusal(_ status: HTTPResponse.Status, by name: String? = nil, at address: String?, _ reason: String)
-        -> Failure
-    {
-        access.audit.refuse(.token, by: name, at: address, "Refused a ping from \(address ?? "localhost"): \(reason).")
-        return Failure(status, .forbidden, reason)
     }
 }
 

@@ -133,13 +133,7 @@ struct PingURL: Sendable {
             }
             return try NodeIdentity(group: target.group, name: String(slug))
         }
-        guard let group = rest.popFirst(), let name = rest.popFirst() else {
-            throw ControlError(.malformed, "the path needs a group and a node: write, for example, /beat/jobs/backup")
-        }
-        guard let group = Parameters.decoded(group, plus: "+"), let name = Parameters.decoded(name, plus: "+") else {
-            throw ControlError(.malformed, "the name is not UTF-8, or has a % without two hexadecimal digits")
-        }
-        return try NodeIdentity(group: group, name: name)
+        return try NodeIdentity(takenFrom: &rest, example: "/beat/jobs/backup")
     }
 
     private func suffix(_ rest: ArraySlice<Substring>) throws(ControlError) -> Suffix {

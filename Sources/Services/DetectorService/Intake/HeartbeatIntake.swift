@@ -22,15 +22,9 @@ struct HeartbeatIntake: ~Copyable {
     /// Nil without keys.
     private var publishers: PublisherGate?
     private var refused = RefusedHeartbeats()
-    private var heartbeats: [Heartbeat] = []
-    /// Whether some frames in `heartbeats` are pings in the compact form.
-    private var hasNamelessPings = false
-    /// Announcements in the present batch.
-    private var announced = SenderAnnouncements()
-    /// The reasons in the present batch that follow a heartbeat of their node.
-    private var reasons: [FailureReason] = []
+    private var present = HeartbeatBatch(capacity: Self.batch)
     private var pings = ReceivedPings()
-    private var announcements = NodeAnnouncements()
+    private var frequentPings = FrequentPings()
     private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
     private var connections = Connections()
     /// Their descriptors, as of the last `noteUsage`.
@@ -61,7 +55,6 @@ struct HeartbeatIntake: ~Copyable {
         self.newNodes = NewNodeGate(newNodes, at: links.now)
         disconnectedAt = links.now
         publishers = PublisherGate(links.access)
-        heartbeats.reserveCapacity(Self.batch)
     }
 
     var socketCount: Int { sockets.count }
@@ -76,12 +69,12 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// The node has got labels from elsewhere, so its next announcement is news even if it equals the last one.
-    mutating func readNextAnnouncement(of key: NodeKey) { announcements.forget(key) }
+    mutating func readNextAnnouncement(of key: NodeKey) { present.readNextAnnouncement(of: key) }
 
     /// Drops what it keeps of a node that the detector has forgotten.
     mutating func forget(_ key: NodeKey) {
-        announcements.forget(key)
-        announced.forget(key)
+        present.forget(key)
+        frequentPings.forget(key)
         connections.forget(key)
         publishers?.forget(key)
     }
@@ -112,29 +105,25 @@ struct HeartbeatIntake: ~Copyable {
         return false
     }
 
-    var hasBatch: Bool { !heartbeats.isEmpty || !pings.isEmpty }
+    /// Adds a heartbeat that came by HTTP to the batch. For the limit on new nodes, all of these are one connection.
+    mutating func append<Model>(_ heartbeat: Heartbeat, of call: HeartbeatCall, for fleet: inout WatchedFleet<Model>) {
+        if heartbeat.isLeaving, !fleet.detector.knows(heartbeat.key) { return }
+        present.append(heartbeat)
+        if newNodes.isChecking { sources.append(nil) }
+        if let reason = call.reason { present.append(reason) }
+        // A goodbye or a failure report without labels must not take from its alert the labels by which that is routed.
+        let isNews = call.report == .alive ? present.isChanged(call.node) : fleet.isNews(inPing: call.node)
+        if isNews { present.append(call.node, of: heartbeat) }
+    }
+
+    var hasBatch: Bool { !present.heartbeats.isEmpty || !pings.isEmpty }
 
     /// Gives the batch to the detector.
     mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
-        if !announced.isIdle {
-            let changed = announced.beforeHeartbeats { fleet.detector.sender(of: $0) }
-            announce(changed, to: &fleet, at: now)
-        }
-        for reason in reasons { fleet.note(reason, at: now) }
-        reasons.removeAll()
-        if exchange(&hasNamelessPings, with: false) {
-            for input in DetectorInput.separatingPings(in: heartbeats, at: now) { fleet.apply(input) }
-        } else if !heartbeats.isEmpty {
-            fleet.receive(heartbeats.span, at: now)
-        }
-        if !announced.isIdle {
-            let changed = announced.after(heartbeats, at: now) { fleet.detector.sender(of: $0) }
-            announce(changed, to: &fleet, at: now)
-        }
-        heartbeatsOfTurn += heartbeats.count
-        heartbeats.removeAll(keepingCapacity: true)
+        heartbeatsOfTurn += present.heartbeats.count
+        present.apply(to: &fleet, at: now)
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
         for entry in pings.dequeue() {
             heartbeatsOfTurn += 1
@@ -144,14 +133,6 @@ struct HeartbeatIntake: ~Copyable {
                 continue
             }
             fleet.report(invalidOptions: problem, of: entry.ping.node.identity)
-        }
-    }
-
-    private mutating func announce<Model>(
-        _ nodes: [NodeAnnouncement], to fleet: inout WatchedFleet<Model>, at now: Instant
-    ) {
-        for node in nodes {
-            if fleet.announce(node, at: now) { announcements.keep(node) }
         }
     }
 
@@ -175,12 +156,9 @@ struct HeartbeatIntake: ~Copyable {
             let announcement = announces ? try announcement(of: heartbeat.key) : nil
             if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) { return }
             if heartbeat.isPing, passesToCluster(namelessPing: heartbeat, for: &fleet) { return }
-            heartbeats.append(heartbeat)
+            present.append(heartbeat)
             if newNodes.isChecking { sources.append(source(at: index)) }
-            if heartbeat.isPing {
-                pinged.append(heartbeat.key)
-                hasNamelessPings = true
-            }
+            if heartbeat.isPing { pinged.append(heartbeat.key) }
             guard announces else { return }
             if let descriptor = message.sourceFileDescriptor {
                 let id = Connections.ConnectionID(socket: index, descriptor: descriptor)
@@ -191,9 +169,7 @@ struct HeartbeatIntake: ~Copyable {
             }
             // A goodbye from an unknown node needs no slot.
             guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
-            announced.append(announcement, of: heartbeat)
-            // The labels may change back within this batch.
-            announcements.forget(heartbeat.key)
+            present.append(announcement, of: heartbeat)
         } catch {
             if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: links.now, logger: links.logger)
@@ -220,7 +196,7 @@ struct HeartbeatIntake: ~Copyable {
         if hasKeys, !isAuthorized(for: node.key, announced: node.identity, in: &fleet) { return }
         noteIfWithoutKey(node.identity)
         let reason =
-            reasons.last { $0.node == node.identity }?.text
+            present.lastReason(of: node.identity)
             ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)
         let output = pings.takeOutput(of: node.key)
         pings.append(Ping(heartbeat, of: node, reason: reason, output: output), from: source(at: index))
@@ -249,8 +225,8 @@ struct HeartbeatIntake: ~Copyable {
             if let piece = frame.node.labels["output"] { pings.note(output: piece, of: frame.node.key) }
             guard let reason = FailureReason(frame) else { break }
             // The batch gets a later time, and a reason counts only if it is no older than its node's last heartbeat.
-            if heartbeats.contains(where: { $0.key == frame.node.key }) {
-                reasons.append(reason)
+            if present.heartbeats.contains(where: { $0.key == frame.node.key }) {
+                present.append(reason)
             } else {
                 fleet.note(reason, at: links.now)
             }
@@ -260,7 +236,7 @@ struct HeartbeatIntake: ~Copyable {
 
     private func announcement(of key: NodeKey) throws(MalformedHeartbeat) -> NodeAnnouncement? {
         try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
-            try announcements.parseIfChanged(in: frame, of: key)
+            try present.parseIfChanged(in: frame, of: key)
         }
     }
 
@@ -288,9 +264,12 @@ struct HeartbeatIntake: ~Copyable {
         }
         if fleet.isNews(inPing: ping.node) {
             guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
-            announcements.forget(key)
+            present.readNextAnnouncement(of: key)
         }
         fleet.receive(ping, sentAt: pending.sentAt, at: now)
+        if frequentPings.isFirstTooFrequent(ping, at: now), fleet.detector.inspector.job(of: key, at: now) != nil {
+            links.logger.warning("\(FrequentPings.warning(about: ping.node.identity))")
+        }
         newNodes.began(isNew && !newNodes.isChecking ? 1 : 0, at: now)
         pinged.append(key)
         return isNew ? .registered : .accepted
@@ -329,7 +308,7 @@ struct HeartbeatIntake: ~Copyable {
         guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
-        let name = name ?? known ?? announced.identity(of: node)
+        let name = name ?? known ?? present.identity(of: node)
         if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
         if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
         return false
@@ -341,7 +320,7 @@ struct HeartbeatIntake: ~Copyable {
         var kept: [Heartbeat] = []
         var gate = NewNodeGate(nil, at: now)
         swap(&gate, &newNodes)  // it asks for connections, which are this value's as well
-        for (heartbeat, source) in zip(heartbeats, sources) {
+        for (heartbeat, source) in zip(present.heartbeats, sources) {
             let key = heartbeat.key
             if heartbeat.isLeaving || fleet.detector.knows(key) || admitted.contains(key) {
                 kept.append(heartbeat)
@@ -351,9 +330,8 @@ struct HeartbeatIntake: ~Copyable {
             }
         }
         swap(&gate, &newNodes)
-        links.limits.refused(heartbeats.count - kept.count, by: .newNodes, at: now)
-        heartbeats = kept
-        announced.removeFromBatch { !admitted.contains($0) && !fleet.detector.knows($0) }
+        links.limits.refused(present.heartbeats.count - kept.count, by: .newNodes, at: now)
+        present.keep(kept) { !admitted.contains($0) && !fleet.detector.knows($0) }
         sources.removeAll(keepingCapacity: true)
     }
 

@@ -11,6 +11,9 @@ struct NodeAnnouncements {
         forget(announcement.key)
         digests.insert(announcement.key.rawValue, slot: announcement.bytes.withUnsafeBytes(Self.digest))
     }
+    func contains(_ announcement: NodeAnnouncement) -> Bool {
+        digests[announcement.key.rawValue] == announcement.bytes.withUnsafeBytes(Self.digest)
+    }
     /// Drops a forgotten node's announcement. If the node comes back, its announcement is parsed again.
     mutating func forget(_ key: NodeKey) { digests.remove(key.rawValue) }
 

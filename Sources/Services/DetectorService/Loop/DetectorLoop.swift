@@ -17,6 +17,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     private var fleet: WatchedFleet<Model>
     private var intake: HeartbeatIntake
+    private var calls: CallIntake
     private var requests: RequestHandler
     private var recording: LoopRecording
     private var chores = IncidentChores()
@@ -31,6 +32,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private var loop: EventLoop
     private let requestSlot: Int
     private let pingSlot: Int
+    private let callSlot: Int
     private let agentSlot: Int?
     private var lastFlush: Instant
 
@@ -42,6 +44,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         var loop = EventLoop(until: stop, timer: try DeadlineTimer(), clock: links.clocks.monotonic)
         requestSlot = loop.add(links.requests)
         pingSlot = loop.add(links.pings.mailbox)
+        callSlot = loop.add(links.calls.signal)
         intake.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.loop = loop
@@ -52,6 +55,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         self.source = source
         self.links = links
         self.cluster = cluster
+        calls = CallIntake(links)
         requests = RequestHandler(links)
         log = LoopLog(links.logger)
         turn = DetectorTurn(at: links.now)
@@ -108,6 +112,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         let start = links.now
         let unread = intake.beginTurn()
         let isDeciding = fleet.recorded.isDue(at: start)
+        receiveCalls(isDeciding: isDeciding, at: start)
         let answers = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
         let isEmpty = try drain(since: start, isDeciding: isDeciding)
         let count = intake.endTurn(since: start, &fleet)
@@ -135,6 +140,17 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         return pings.sorted { $0.sentAt ?? now < $1.sentAt ?? now }.compactMap { pending in
             pending.answer(intake.apply(pending, to: &fleet, at: now))
         }
+    }
+
+    /// - Parameter isDeciding: Whether verdicts may follow. Calls that have arrived since the wait ended are then received too.
+    private mutating func receiveCalls(isDeciding: Bool, at start: Instant) {
+        if let queue = calls.queue(at: start) { fleet.apply(.queued(queue, at: start)) }
+        guard loop.isReadable(callSlot) || isDeciding && !links.calls.isEmpty else { return }
+        let entries = links.calls.drain()
+        let now = links.now
+        turn.received(at: now)
+        carryOutEffects()
+        calls.apply(entries, through: &intake, to: &fleet, at: now)
     }
 
     /// Returns whether it emptied the sockets.
@@ -192,6 +208,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 guard transition.to == .forgotten else { continue }
                 log.warnOfRetention(transition, in: fleet)
                 intake.forget(NodeKey(of: transition.node))
+                calls.forget(NodeKey(of: transition.node))
                 source?.agent?.forgotten.put(NodeKey(of: transition.node))
             }
             links.publisher.put(.events(batch))

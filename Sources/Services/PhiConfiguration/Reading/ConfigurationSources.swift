@@ -18,7 +18,8 @@ package struct ConfigurationSources: Sendable {
     package static let fileVariable = "PHI_CONFIG"
     /// `PHI_` variables that are not keys of the configuration. The last two are for this project's own tools.
     fileprivate static let otherVariables = [
-        fileVariable, "PHI_KEY", "PHI_ROLES", "PHI_SERVER_KEY", "PHI_INVITATION", "PHI_PYTHON", "PHI_OPTIMIZE_TESTS",
+        fileVariable, "PHI_KEY", "PHI_ROLES", "PHI_SERVER_KEY", "PHI_INVITATION", "PHI_TOKEN", "PHI_PYTHON",
+        "PHI_OPTIMIZE_TESTS",
         "PHI_WARNINGS_AS_ERRORS", "PHI_PROGRAM",
     ]
 

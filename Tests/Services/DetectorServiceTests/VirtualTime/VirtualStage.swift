@@ -52,6 +52,10 @@ final class VirtualStage {
         let values = Mutex((boot: Int64(0), wall: WallClock.now))
     }
 
+    private final class Answer: Sendable {
+        let outcome = Mutex<PingOutcome?>(nil)
+    }
+
     /// For detection, events, incidents, and availability.
     private static let loopCount = 4
 
@@ -133,6 +137,18 @@ final class VirtualStage {
     func send(_ heartbeat: Heartbeat, of node: NodeAnnouncement, through connection: Connection) throws {
         // A service creates its detector loop first.
         try clock.wakingFirstLoop { _ = try connection.socket.send(HeartbeatFrame.encode(heartbeat, announcing: node)) }
+    }
+
+    /// Passes a call to the service, as the HTTP server does, and returns when the service has published all that follows from it.
+    @discardableResult
+    func call(_ call: HeartbeatCall) throws -> (outcome: PingOutcome?, hasWaited: Bool) {
+        let answer = Answer()
+        var atOnce: PingOutcome?
+        try clock.wakingFirstLoop {
+            atOnce = stage.service.monitor.send(call) { outcome in answer.outcome.withLock { $0 = outcome } }
+            stage.service.monitor.wakeForCalls()
+        }
+        return (atOnce ?? answer.outcome.withLock { $0 }, atOnce == nil)
     }
 
     private func beat(_ node: Node) throws {
