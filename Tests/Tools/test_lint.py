@@ -53,17 +53,19 @@ class Lint(unittest.TestCase):
             "tools/new": "#!/usr/bin/env python3\ndef untyped(value):\n    return value\n",
             "by-shebang": "#!/usr/bin/env bash\necho $1\n",
             "by-suffix.sh": "# shellcheck shell=sh\necho $1\n",
+            "wrong.go": 'package main\n\nimport "os"\n\nfunc main() {}\n',
+            "Raw.java": "class Raw { java.util.List names; }\n",
             "page/unused.js": "const unused = 1;\nexport {};\n",
             "page/mistyped.js": "import { shout } from './old.js';\nshout('a').nothing();\n",
         })
-        output = self.expect("ruff", "mypy", "shellcheck", "eslint", "tsc")
-        for finding in ("F401", "no-untyped-def", "In by-shebang line 2", "In by-suffix.sh line 2", "no-unused-vars", "mistyped.js(2,12): error TS2339"):
+        output = self.expect("ruff", "mypy", "shellcheck", "eslint", "tsc", "go", "javac")
+        for finding in ("not used", "rawtypes", "F401", "no-untyped-def", "In by-shebang line 2", "In by-suffix.sh line 2", "no-unused-vars", "mistyped.js(2,12): error TS2339"):
             self.assertIn(finding, output)
         self.assertNotIn("old.js(", output)
 
     def test_a_moved_file_stays_exempt(self):
         (self.root / "old.sh").rename(self.root / "page/old.sh")
-        self.assertIn("old.sh is no Python, shell, or JavaScript file", self.expect("exemptions", "shellcheck"))
+        self.assertIn("old.sh is in no language that is checked", self.expect("exemptions", "shellcheck"))
         self.exempt("tools/lib/old.py", "page/old.sh", "page/old.js")
         self.expect()
 

@@ -8,6 +8,7 @@ import urllib.parse
 from pathlib import Path
 
 import pytest
+from harness import Detector, free_port
 from live import get
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -26,6 +27,26 @@ def check(program, *arguments, **options):
     done = subprocess.run([need(program), *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, **options)
     assert done.returncode == 0, done.stdout
     return done.stdout
+
+
+class InvitingDetector(Detector):
+    """A detector with `listen` and HTTP, whose state directory has its name."""
+
+    def __init__(self, run, name, *options, **variables):
+        self.address = f"127.0.0.1:{free_port()}"
+        self.state = f"--state={name}"
+        # It takes three ports in a row, so it gets an address that no other test has.
+        port = free_port()
+        listen = f"--listen=127.1.{port // 256}.{port % 256}"
+        super().__init__(run, self.state, listen, *options, name=name, endpoints={"http": self.address}, variables=variables)
+
+    def start(self):
+        super().start()
+        self.at["control"] = self.endpoints["control"]
+
+    def invite(self, *arguments):
+        """The lines that `phi invite` prints."""
+        return self.run.output("invite", self.state, *arguments, statuses=(0,)).splitlines()
 
 
 def answer(address, path, **headers):
