@@ -1,16 +1,20 @@
-"""Floods of pings from wrk, beside nodes that send heartbeats over ZeroMQ."""
+"""Floods of pings and of heartbeats by HTTP from wrk, beside nodes that send heartbeats over ZeroMQ."""
 import collections
 import contextlib
 import os
 import re
+import signal
 import socket
 import statistics
 import sys
 import time
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from direct.calls import Senders
 from harness import until
 from live import Run, call, get, require
 from served import HTTPDetector
@@ -82,4 +86,61 @@ def midnight(run: Run) -> None:
     run.expect(run.short or not false, "no false suspicion")
 
 
-Run(__doc__).main(rate, midnight)
+def slow_clients(run: Run, address: str, count: int, seconds: int) -> None:
+    """Opens connections that send half of a request, and replaces them each second."""
+    host, port = address.split(":")
+    for _ in range(seconds):
+        with contextlib.ExitStack() as stack:
+            for _ in range(count):
+                stack.enter_context(socket.create_connection((host, int(port)), timeout=60)).sendall(b"GET /heartbeat/slow/a HTTP/1.1\r\nHo")
+            start = time.monotonic()
+            run.expect(get(address, "/livez")[0] == 200, "a health check is answered")
+            time.sleep(max(0, start + 1 - time.monotonic()))
+
+
+def heartbeats(run: Run) -> None:
+    """floods of calls, bad parameters, and slow clients delay no verdict, and get no living node suspected"""
+    nodes, seconds, clients = (10, 1, 100) if run.short else (200, 10, 6000)
+    detector = HTTPDetector(run, "--state=state")
+    address = detector.address
+    events = run.transitions(detector.at["events"])
+    detector.swarm(nodes)
+    for group in ("kept", "new"):
+        run.enter_context(Senders(int(address.split(":")[1]), nodes, keeps_connections=group == "kept", group=group).running())
+    until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == 3 * nodes)
+    (run.folder / "names.lua").write_text(NEW_NAMES.replace('"/beat/', '"/heartbeat/').replace(".. count)", '.. count .. "?every=1d")'))
+    floods: dict[str, Callable[[], tuple[float, int] | None]] = {
+        "none": lambda: time.sleep(seconds),
+        "one node on 32 connections": lambda: flood(address, "/heartbeat/flood/one?every=1d", seconds),
+        "one node on many connections": lambda: flood(address, "/heartbeat/flood/one?every=1d", seconds, f"--connections={clients // 3}"),
+        "a new connection for each call": lambda: flood(address, "/heartbeat/flood/one?every=1d", seconds, "--header=Connection: close"),
+        "bad parameters": lambda: flood(address, "/heartbeat/flood/one?every=soon", seconds),
+        "slow clients": lambda: slow_clients(run, address, clients, seconds),
+        "new names": lambda: flood(address, "/", seconds, f"--script={run.folder}/names.lua"),
+    }
+    for number, (name, disturb) in enumerate(floods.items()):
+        # One node of each door dies as the flood begins.
+        direct = detector.beat(f"dying/zeromq-{number}", "--every=1s")
+        for _ in range(2 if run.short else 5):
+            time.sleep(1)
+            run.expect(get(address, f"/heartbeat/dying/http-{number}?every=1s")[0] == 200, "a heartbeat is accepted")
+        until("the node of ZeroMQ", lambda node=f"zeromq-{number}": any(each["node"] == node for each in events))
+        direct.send_signal(signal.SIGSTOP)
+        figures = disturb()
+        delays = [seconds_late(events, f"{door}-{number}") for door in ("zeromq", "http")]
+        answers = f"; {figures[0]:.0f} calls/s, {figures[1]} refused" if figures else ""
+        print(f"  {name}: suspicions came {delays[0] * 1000:.0f} ms late by ZeroMQ, and {delays[1] * 1000:.0f} ms by HTTP{answers}")
+        run.expect(run.short or delays[0] < 0.5 and delays[1] < 2, "both verdicts are in time")
+    false = [each for each in events if each["to"] == "suspected" and each["group"] not in ("dying", "flood")]
+    print(f"  {len(false)} false suspicions")
+    run.expect(run.short or not false, "no false suspicion")
+
+
+def seconds_late(events: list[dict[str, Any]], node: str) -> float:
+    """From the end of a node's timeout until a subscriber had its suspicion."""
+    event = until(f"the suspicion of {node}", lambda: next((each for each in events if (each["node"], each["to"]) == (node, "suspected")), None))
+    last_heard = datetime.fromisoformat(event["at"]).timestamp() - event["silence_seconds"]
+    return float(event["received"] - last_heard - event["threshold"]["seconds"])
+
+
+Run(__doc__).main(rate, midnight, heartbeats)
