@@ -219,11 +219,13 @@ def restarts(run):
 def advice(run):
     """no node is lost by what the errors of a detector advise"""
     site = History(run)
-    for option, file, path in (("--token you", "tokens", "/api/v1/status"), ("--ping cron/b", "pings", "/ping/" + "a" * 22)):
+    for path, words, command in (
+            ("/api/v1/status", "phi invite --http", "phi invite --http --subscriber --state fleet"),
+            ("/ping/" + "a" * 22, "keys/roles/pings in the state directory", "phi keygen --ping cron/b >> fleet/keys/roles/pings")):
         site.restart()  # the log would only count a second refusal
         assert site.fetch(path, Host="phi.example.org") >= 400
-        site.detector.program.line(f"keys/roles/{file} in the state directory")
-        site.monitor.call(f"phi keygen {option} >> fleet/keys/roles/{file}")
+        site.detector.program.line(words)
+        site.monitor.call(command)
         site.check()
     check = f"phi detect --check-config --state fleet --listen {site.address}"
     assert "phi keygen --init DIR" in site.monitor.call(f"{check} --key other.key", None)

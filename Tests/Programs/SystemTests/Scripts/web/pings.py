@@ -236,7 +236,7 @@ def runs(run):
     assert failed["status"] == "failed" and failed["output"] == "copying\nno space left" and failed["duration_seconds"] >= 0.2, answer
     assert answer["failure"] == failed["reason"] and "phi" not in answer["node"], answer
     assert "started" not in site.get("node", node="jobs/b")["job"]
-    assert "no space left" in str(site.get("incidents")["open"])
+    until("the failure in the incident", lambda: "no space left" in str(site.get("incidents")["open"]))
 
 
 def schedules(run):
