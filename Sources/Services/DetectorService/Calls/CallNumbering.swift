@@ -29,9 +29,11 @@ struct CallNumbering {
             -> UInt32
         {
             if call.report == .alive, call.incarnation != nil, let leftAt, now - leftAt < CallNumbering.maxOvertaking {
+                // The goodbye has the last number that was given out. With the one before it, the detector discards this heartbeat.
                 return nextSequence &- 2
             }
             if call.report == .leaving { leftAt = now }
+            // A later life takes the node over with the number 0. Its further calls in the same batch must count on from there.
             if let earlier, earlier.life != replaced {
                 // A failure report counts, but replaces no sender.
                 if call.report == .failed { return 0 }
