@@ -69,7 +69,7 @@ let core: [Target] = [
         .core, "PhiIncidents",
         ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiTuning", .heap, .ordered],
         settings: .computing),
-    .module(.core, "PhiProbes", ["PhiAccrual", "PhiHeartbeatFormat"]),
+    .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
     .target(
         name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiHeartbeatProtocol", "PhiPlatformFoundation"],
@@ -202,8 +202,10 @@ let services: [Target] = [
     .module(
         .services, "PhiProber",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiCAres", "PhiCCurl", "PhiChildProcesses", "PhiCurl", "PhiEventLoop",
-            "PhiHeartbeatProtocol", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiZeroMQ", .logging,
+            "HeartbeatPublisher", "PhiAccrual", "PhiCAres", "PhiCCurl", "PhiChildProcesses", "PhiCurl",
+            "PhiDurableFiles",
+            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiZeroMQ",
+            .logging,
             .serviceLifecycle,
         ]),
     .module(
@@ -351,7 +353,8 @@ let tests: [Target] = [
             "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiBinaryCoding",
             "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
             "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNetworkProfiles", "PhiPlatform",
-            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport",
+            "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore",
+            "PhiTestSupport",
             "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(

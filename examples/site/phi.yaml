@@ -25,8 +25,10 @@ nodes:
   jobs/backup: {schedule: "0 3 * * *", timezone: Europe/Berlin}
   jobs/report: {schedule: "0 6 * * mon-fri", timezone: Europe/Berlin, grace: 1h}
 
-# Servers that send no heartbeats. SIGHUP reads that file again, as it does this one.
-probe: probes.yaml
+# Servers that send no heartbeats. docs/reference/probes.md has every key.
+probe:
+  - {node: servers/shop, url: "http://127.0.0.1:8080/", every: 1s}
+  - {node: servers/postgres, url: "tcp://127.0.0.1:5432", every: 1s}
 
 # Who is told. docs/reference/notifications.md also has slack, pagerduty, ntfy, email, and webhook.
 notify:

@@ -8,7 +8,11 @@ package struct NodeHeartbeats: ~Copyable {
     private struct Node {
         let announcement: NodeAnnouncement
         /// A frame that precedes each heartbeat with the announcement.
-        let preface: [UInt8]?
+        var preface: [UInt8]?
+        /// What is probed. A new subscriber gets it even while no probe has ended.
+        var description: FailureReason?
+        /// The frame that says why its last probe failed, until the next heartbeat.
+        var reason: [UInt8]?
         /// The one sent last.
         var heartbeat: Heartbeat
         var nextAnnouncement = Int64.min
@@ -48,10 +52,21 @@ package struct NodeHeartbeats: ~Copyable {
         try sender.update(at: now.nanoseconds, isAfterWait: true)
         if unrepeated.isEmpty, sender.repetitions.admit(at: now) { unrepeated = nodes.indices }
         guard !unrepeated.isEmpty, now >= nextBatch else { return }
-        for case let node? in nodes[unrepeated.prefix(Self.batch.size)] where node.isCurrent(at: now.nanoseconds) {
-            try announce(node)
+        for case let node? in nodes[unrepeated.prefix(Self.batch.size)] {
+            try repeatState(of: node, at: now.nanoseconds)
         }
         (unrepeated, nextBatch) = (unrepeated.dropFirst(Self.batch.size), now + Self.batch.interval)
+    }
+
+    /// A reason counts from the last heartbeat on, and must come before its report.
+    private mutating func repeatState(of node: Node, at now: Int64) throws(ZeroMQError) {
+        let isReport = node.heartbeat.report == .failed
+        if let description = node.description, !node.isCurrent(at: now) {
+            try sender.send(sideFrame: description.frame)
+        }
+        if isReport, let reason = node.reason { try sender.send(sideFrame: reason) }
+        if node.isCurrent(at: now) { try announce(node) }
+        if !isReport, let reason = node.reason { try sender.send(sideFrame: reason) }
     }
 
     /// - Parameters:
@@ -59,12 +74,11 @@ package struct NodeHeartbeats: ~Copyable {
     ///   - sequence: Of its first heartbeat.
     /// - Returns: Its number, for the calls below.
     package mutating func add(
-        _ announcement: NodeAnnouncement, interval: Int64 = 0, incarnation: UInt32, sequence: UInt32 = 0,
-        preface: [UInt8]? = nil
+        _ announcement: NodeAnnouncement, interval: Int64 = 0, incarnation: UInt32, sequence: UInt32 = 0
     ) -> Int {
         let heartbeat = Heartbeat(
             key: announcement.key, incarnation: incarnation, sequence: sequence &- 1, announcedInterval: interval)
-        let node = Node(announcement: announcement, preface: preface, heartbeat: heartbeat)
+        let node = Node(announcement: announcement, heartbeat: heartbeat)
         guard let number = free.popLast() else {
             nodes.append(node)
             return nodes.count - 1
@@ -84,6 +98,7 @@ package struct NodeHeartbeats: ~Copyable {
         guard nodes.indices.contains(number), var node = nodes[number] else { return }
         node.heartbeat.sequence = sequence ?? node.heartbeat.sequence &+ 1
         (node.heartbeat.sent, node.heartbeat.report) = (sent ?? now, report)
+        if report != .failed { node.reason = nil }
         // A detector that does not know the node needs its name to report it.
         let announces = try sender.hasNewSubscribers(at: now) || now >= node.nextAnnouncement || report == .failed
         if announces { node.nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
@@ -97,7 +112,20 @@ package struct NodeHeartbeats: ~Copyable {
     }
 
     /// Says why a probe of a node failed.
-    package func send(_ reason: FailureReason) throws(ZeroMQError) { try sender.send(reason) }
+    package mutating func send(_ reason: FailureReason, of number: Int) throws(ZeroMQError) {
+        let frame = reason.frame
+        if let repetition = reason.repetition {
+            nodes[number]?.reason = repetition == reason ? frame : repetition.frame
+        }
+        try sender.send(sideFrame: frame)
+    }
+
+    /// Says what is probed, with the node's next heartbeat and with each later announcement.
+    package mutating func describe(_ number: Int, as description: FailureReason) {
+        nodes[number]?.preface = description.preface
+        nodes[number]?.description = description
+        nodes[number]?.nextAnnouncement = .min
+    }
 
     /// Removes a node.
     /// - Parameter isFailure: Whether its silence from now on is a failure. Otherwise it says goodbye.

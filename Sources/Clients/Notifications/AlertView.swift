@@ -14,6 +14,9 @@ struct AlertView: Sendable {
     /// Whether it has all nodes of the incident.
     let isWhole: Bool
 
+    /// A phone may show only the summary. The incident's own summary cannot name nodes, because it reaches all receivers.
+    private static let maxNodesInSummary = 4
+
     /// The view of a receiver that selects all nodes.
     init(_ state: IncidentState) {
         self.init(state.incident, state.members, severity: state.severity(for: state.members), isWhole: true)
@@ -22,6 +25,10 @@ struct AlertView: Sendable {
     private init(_ incident: Incident, _ members: [IncidentState.Member], severity: Int, isWhole: Bool) {
         let members = incident.kind == .group ? [] : members
         self.incident = incident
+        if incident.node == nil, incident.kind != .blind, (1...Self.maxNodesInSummary).contains(members.count) {
+            let names = members.map { incident.group == nil ? $0.identity.description : $0.identity.name }
+            self.incident.summary += ": " + names.sorted().joined(separator: ", ").escapingControls
+        }
         self.severity = severity
         self.isWhole = isWhole
         nodes = Set(members.lazy.map(\.key))

@@ -23,6 +23,7 @@ package protocol IncidentHost: Sendable {
     func note(droppedNodes: [DroppedNode])
     func note(replacedNodes: Set<NodeIdentity>, advice: [String])
     func note(_ forecast: AlertForecast)
+    func request(_ probes: AwaitedProbes)
     func warn(_ sentence: String)
 }
 
@@ -157,6 +158,7 @@ package struct IncidentLoop: ~Copyable {
     private mutating func advance() {
         let now = clock.now
         let update = tracker.advance(to: now, time: host.time(of: now))
+        if !update.awaitedProbes.isEmpty { host.request(update.awaitedProbes) }
         if !update.isEmpty { isSaved = false }
         if exchange(&forecast, with: tracker.forecast) != forecast {
             host.note(forecast)

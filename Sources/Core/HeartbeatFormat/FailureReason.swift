@@ -11,6 +11,9 @@ package struct FailureReason: Hashable, Sendable {
     package var backWithin: Duration?
     /// What a prober checks, such as a URL.
     package private(set) var target: String?
+    /// Only a prober sends these two.
+    package var tally: ProbeTally?
+    package var provisional: ProvisionalHeartbeat?
 
     private static let maxTargetBytes = 120
     /// A goodbye must not hide an expected node for longer.
@@ -26,11 +29,33 @@ package struct FailureReason: Hashable, Sendable {
     /// The text names the target too, so that each event and alert has both.
     package init(_ error: String, of node: NodeIdentity, probing target: String?) {
         let target = target.map(Self.fitted)
-        self.init(target.map { "\(error) (probe of \($0))" } ?? error, of: node)
+        self.init(target.map { Self.text(of: error, probing: $0) } ?? error, of: node)
         self.target = target
     }
 
-    /// Only says what is probed. A heartbeat must follow, so that a detector which knows no targets discards it as an old reason.
+    /// An error with its target. A long error is cut, so that the target fits.
+    package static func text(of error: String, probing target: String) -> String {
+        let ending = ending(naming: target)
+        return error.hidingTokens.escapingControls.prefix(bytes: maxBytes - ending.utf8.count) + ending
+    }
+
+    private static func ending(naming target: String) -> String { " (probe of \(target))" }
+
+    /// The text without the target; nil if it only names the target.
+    private var error: String? {
+        guard !onlyNamesTarget else { return nil }
+        guard let ending = target.map(Self.ending), text.hasSuffix(ending) else { return text }
+        return String(text.dropLast(ending.count))
+    }
+
+    /// What a detector that subscribes later needs of it; nil if it has no error.
+    package var repetition: FailureReason? {
+        var copy = self
+        copy.provisional = nil
+        return onlyNamesTarget ? nil : copy
+    }
+
+    /// Only says what is probed.
     package init(naming target: String, of node: NodeIdentity) {
         self.init(Self.fitted(target), of: node)
         self.target = text
@@ -53,20 +78,34 @@ package struct FailureReason: Hashable, Sendable {
 
     /// Nil for a frame of another kind.
     package init?(_ frame: SideFrame) {
-        guard frame.kind == .reason, let text = frame.node.labels["reason"] else { return nil }
+        let labels = frame.node.labels
+        guard frame.kind == .reason, let text = labels["reason"] ?? labels["target"].map(Self.fitted) else {
+            return nil
+        }
         self.init(text, of: frame.node.identity)
-        target = frame.node.labels["target"].map(Self.fitted)
-        if let seconds = frame.node.labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
+        target = labels["target"].map(Self.fitted)
+        tally = ProbeTally(labels: labels, error: error)
+        provisional = ProvisionalHeartbeat(frame)
+        if let seconds = labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
             backWithin = .seconds(min(seconds, Self.longestAbsence))
         }
     }
 
-    package var frame: [UInt8] {
-        var labels = ["reason": text]
+    /// Detectors before version 0.8 ignore it if it only names the target.
+    package var frame: [UInt8] { frame(reason: onlyNamesTarget ? nil : text) }
+
+    /// A frame from which version 0.7 learns the target too. A heartbeat must follow, or earlier versions would quote it as an error.
+    package var preface: [UInt8] { frame(reason: text) }
+
+    private func frame(reason: String?) -> [UInt8] {
+        var labels: [String: String] = [:]
+        labels["reason"] = reason
         labels["target"] = target
         labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
+        tally?.add(to: &labels, withError: onlyNamesTarget)
+        provisional?.add(to: &labels)
         guard let announcement = try? NodeAnnouncement(identity: node, labels: labels) else { return [] }
-        return SideFrame(.reason, announcement).bytes
+        return SideFrame(.reason, announcement, interval: provisional?.heartbeat.announcedInterval ?? 0).bytes
     }
 }
 

@@ -73,6 +73,8 @@ struct Fleet: Sendable {
     var flapping: [Slot: Flapping] = [:]
     /// What the suspicions rest on, and which groups have stalls.
     var silences = Silences()
+    /// Which alerts wait for the result of a probe.
+    var probeWaits = ProbeWaits()
     /// Only nodes that are down have an entry.
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
@@ -186,6 +188,7 @@ struct Fleet: Sendable {
             let hasFirstVerdict = node.isHeard && flapping[slot] == nil && node.cause != .restored
             onsets[slot] = Onset(suspicion, start: hasFirstVerdict ? node.since : nil)
         }
+        if suspicion.isProbed { probeWaits.noteSuspicion(of: slot) }
         guard var run = FailedRun(suspicion) else { return }
         // An incident of version 0.4 has only the text of the job's last failure.
         if node.isSuspected, failedRuns[slot] == nil, let failure = node.failure { run.reason = failure }
@@ -195,6 +198,7 @@ struct Fleet: Sendable {
     private mutating func forgetFailure(of slot: Slot) {
         onsets[slot] = nil
         waits[slot] = nil
+        probeWaits.remove(slot)
         failedRuns[slot] = nil
     }
 

@@ -62,6 +62,7 @@ package struct IncidentUpdate: Sendable {
     package var departures: [NodeKey: Incident.EndReason] = [:]
     /// What to publish as events, in this order.
     package var notices: [IncidentChange] = []
+    package var awaitedProbes = AwaitedProbes()
 
     package init(states: [IncidentState] = [], departures: [NodeKey: Incident.EndReason] = [:]) {
         self.states = states

@@ -131,6 +131,7 @@ package struct IncidentTracker: Sendable {
             }
         }
         var update = book.dequeueUpdate(at: moment)
+        update.awaitedProbes = troubles.dequeueAwaitedProbes()
         guard examinesNodes else { return update }
         update.departures = exchange(&troubles.outages.table.departures, with: [:])
             .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
@@ -148,21 +149,9 @@ package struct IncidentTracker: Sendable {
         subjects.formUnion(exchange(&troubles.outages.table.improved, with: []).map(\.subject))
         subjects.formUnion(exchange(&troubles.unstable.changed, with: []))
         subjects.formUnion(exchange(&troubles.shortages.changed, with: []).map(Shortages.subject))
-        let fleet = troubles.fleet
         for subject in subjects.sorted() {
-            let open = book[subject]
-            let finding: Finding? =
-                switch subject.kind {
-                case .node, .domain:
-                    Outage.Cause(subject).flatMap {
-                        troubles.outages.finding(about: $0, since: open?.began, in: fleet, at: moment)
-                    }
-                case .unstable: troubles.unstable.finding(about: subject, in: fleet, at: moment)
-                case .group:
-                    troubles.shortages.finding(about: subject.name, hasIncident: open != nil, in: fleet, at: moment)
-                case .blind: nil
-                }
-            if let finding { book.record(addingPauses(to: finding), about: subject, at: moment) }
+            guard let finding = troubles.finding(about: subject, open: book[subject], at: moment) else { continue }
+            book.record(addingPauses(to: finding), about: subject, at: moment)
         }
     }
 
@@ -292,6 +281,10 @@ package struct IncidentTracker: Sendable {
             troubles.noteCrash(of: node, at: Moment(now: now, time: notice.place.at))
             troubles.noteRestart(of: node, labels: notice.labels, at: now)
         case .connectionClosed, .failureReported: troubles.note(evidence: notice, against: node, at: now)
+        case .probeFailed: troubles.noteFailedProbe(notice.reason, of: node, at: now)
+        case .probesUnstable(let seconds):
+            troubles.noteUnstableProbes(notice.reason, of: node, for: Duration(bounding: seconds), at: now)
+        case .probesSteady: troubles.noteSteadyProbes(of: node, at: now)
         case .flapping: troubles.noteDamping(of: node, at: now)
         case .relabelled: troubles.relabel(node, notice.labels, at: now)
         case .runFailed, .runSucceeded: applyRun(.notice(notice), at: now)
@@ -387,6 +380,7 @@ package struct IncidentTracker: Sendable {
             return troubles.restore(outage: open, savedAt: lastEventTime ?? moment.time, at: moment)
         case .unstable:
             let members = open.nodes.map { troubles.restore($0, isDown: false, at: moment) }
+            troubles.restoreUnstableProbes(among: members, at: moment.now)
             return troubles.unstable.restore(incident, members: members, in: troubles.fleet)
         case .group: return Subject(of: incident) == Shortages.subject(of: incident.subject)
         case .blind:

@@ -81,6 +81,18 @@ struct NodeTroubles: Sendable {
         shortages.advance(to: now)
     }
 
+    /// What there is to say about a subject at present.
+    mutating func finding(about subject: Subject, open: Incident?, at moment: Moment) -> Finding? {
+        switch subject.kind {
+        case .node, .domain:
+            guard let cause = Outage.Cause(subject) else { return nil }
+            return outages.finding(about: cause, since: open?.began, in: fleet, at: moment)
+        case .unstable: return unstable.finding(about: subject, in: fleet, at: moment)
+        case .group: return shortages.finding(about: subject.name, hasIncident: open != nil, in: &fleet, at: moment)
+        case .blind: return nil
+        }
+    }
+
     // MARK: Verdicts
 
     /// - Parameter endReason: Why the node leaves its incident if this verdict trusts it.
@@ -321,7 +333,7 @@ struct NodeTroubles: Sendable {
     /// A node that flapped has stayed up, or has stayed down.
     private mutating func noteSteadiness(of slot: Slot, at now: Instant) {
         guard !fleet[slot].isSuspected else { return outages.noteChange(of: slot) }
-        unstable.remove(slot, .recovered, in: fleet)
+        unstable.noteSteadiness(of: slot, in: fleet)
         if fleet[slot].isAwaitingSteadiness {
             outages.clear(slot, .recovered, in: &fleet, at: now)
             fleet.change(slot, at: now) { $0.isAwaitingSteadiness = false }

@@ -12,6 +12,8 @@ package struct NodeVerdict: Hashable, Sendable {
     package var cause: String?
     /// What its prober or job reported.
     package var failure: String?
+    /// Only a suspicion says it.
+    var isProbed = false
     /// The silence at the transition.
     package var silence = Duration.zero
     /// The time between its heartbeats; zero if that is unknown.
@@ -58,7 +60,8 @@ package struct NodeVerdict: Hashable, Sendable {
         self.init(
             node, transition.to, since: Timestamp(unixNanoseconds: since), cause: transition.cause,
             labels: transition.labels)
-        failure = transition.failure
+        failure = transition.failure ?? transition.failureWithoutResult
+        isProbed = transition.target != nil
         isFirstTrust = isTrust && cause == nil && transition.from != .suspected && transition.from != .left
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)

@@ -48,7 +48,7 @@ struct Shortages: Sendable {
     /// Nil while a group has not been short for long enough.
     ///
     /// - Parameter hasIncident: Whether the group's incident is open.
-    mutating func finding(about name: String, hasIncident: Bool, in fleet: Fleet, at moment: Moment) -> Finding? {
+    mutating func finding(about name: String, hasIncident: Bool, in fleet: inout Fleet, at moment: Moment) -> Finding? {
         let group = fleet.groups[name] ?? Fleet.Group()
         let living = group.heard + (unseenNodes[name] ?? 0)
         let minimum = minimums[name] ?? 0
@@ -69,6 +69,12 @@ struct Shortages: Sendable {
             return nil
         }
         let missing = fleet.chronological(group.slots.filter { !fleet[$0].isHeard }).reversed()
+        let awaited =
+            hasIncident ? [] : missing.compactMap { fleet.probeWaits.wait(for: $0, dueAt: due, at: moment.now) }
+        if let end = awaited.first {
+            dueTimers[name] = end
+            return nil
+        }
         let began = moment.time(of: since)
         let jobs = group.slots.count { fleet[$0].isJob }
         let remark = jobs == 0 ? "" : " (min_trusted also counts the group's \(counted(jobs, "job")))"

@@ -1,6 +1,7 @@
 import PhiAccrual
 
 /// Incidents of nodes that flap so quickly that they are never down for `incidents.after`: they restart, or are suspected briefly.
+/// A node is also unstable while most of its probes fail.
 ///
 /// A node leaves its incident when it is steady again, or when it has become part of an outage.
 struct UnstableNodes: Sendable {
@@ -27,18 +28,31 @@ struct UnstableNodes: Sendable {
     private var dueTimers = Timers<Slot>()
     /// The nodes that have restarted while they were flapping.
     private var restarting: Set<Slot> = []
+    /// Until when nodes are unstable because of their probes.
+    private var probeTimers = Timers<Slot>()
     /// The incidents that have changed since their last finding.
     var changed: Set<Subject> = []
     /// Why nodes have left their incidents since this was last emptied.
     var departures: [NodeKey: Incident.EndReason] = [:]
 
-    var nextDeadline: Instant? { dueTimers.next }
+    var nextDeadline: Instant? { earliest(dueTimers.next, probeTimers.next) }
 
     func contains(_ slot: Slot) -> Bool { subjects[slot] != nil || dueTimers[slot] != nil }
     func subject(of slot: Slot) -> Subject? { subjects[slot] }
     func members(of subject: Subject) -> [Slot] { entries[subject]?.members.sorted() ?? [] }
 
     mutating func noteRestart(of slot: Slot) { restarting.insert(slot) }
+
+    mutating func noteFailingProbes(of slot: Slot, until end: Instant) { probeTimers[slot] = end }
+
+    mutating func noteSteadyProbes(of slot: Slot, at now: Instant) {
+        if probeTimers[slot] != nil { probeTimers[slot] = now }
+    }
+
+    /// The node no longer flaps.
+    mutating func noteSteadiness(of slot: Slot, in fleet: Fleet) {
+        if probeTimers[slot] == nil { remove(slot, .recovered, in: fleet) }
+    }
 
     mutating func insert(_ slot: Slot, under settings: IncidentSettings, in fleet: Fleet, at now: Instant) {
         guard !contains(slot) else { return }
@@ -56,6 +70,7 @@ struct UnstableNodes: Sendable {
 
     mutating func remove(_ slot: Slot, _ reason: Incident.EndReason, in fleet: Fleet) {
         restarting.remove(slot)
+        probeTimers[slot] = nil
         if contains(slot) { detach(slot, reason, in: fleet) }
     }
 
@@ -63,6 +78,13 @@ struct UnstableNodes: Sendable {
     mutating func noteChange(of slot: Slot) { if let subject = subjects[slot] { changed.insert(subject) } }
 
     mutating func advance(to now: Instant, in fleet: Fleet) {
+        while let slot = probeTimers.popDue(at: now) {
+            if fleet[slot].isSuspected {
+                probeTimers[slot] = now + Flapping.steadyTimes.lowerBound
+            } else if !fleet.isFlapping(slot, at: now) {
+                remove(slot, .recovered, in: fleet)
+            }
+        }
         while let slot = dueTimers.popDue(at: now) {
             let node = fleet[slot].identity
             let ofGroup = Subject(.unstable, node.group, group: node.group)
@@ -86,12 +108,18 @@ struct UnstableNodes: Sendable {
         let members = entry.members.map { fleet[$0].member }.sorted {
             $0.identity.description < $1.identity.description
         }
-        let verbs = members.count == 1 ? "restarts or flaps" : "restart or flap"
+        var verbs = members.count == 1 ? "restarts or flaps" : "restart or flap"
+        if entry.members.allSatisfy({ probeTimers[$0] != nil }) {
+            verbs = members.count == 1 ? "fails probes" : "fail probes"
+        }
         let place = subject.group.map { "group \($0)" } ?? "several groups"
         let summary = entry.symptom ?? "\(counted(members.count, "node")) of \(place) \(verbs) again and again"
         let began = moment.time(of: entry.members.compactMap { fleet.flapping[$0]?.firstFailure }.min() ?? moment.now)
         var trouble = Finding.Trouble(summary: summary, began: began, origin: (subject.name, began))
         trouble.members = members
+        if entry.symptom != nil, entry.members.allSatisfy({ probeTimers[$0] != nil }) {
+            for index in members.indices { trouble.members[index].isInSummary = true }
+        }
         trouble.isSilenced = members.allSatisfy(\.isPaused)
         trouble.hasTakenOver = entry.hasTakenOver
         return .trouble(trouble)
@@ -132,6 +160,7 @@ struct UnstableNodes: Sendable {
 
     private func symptom(of slot: Slot, in fleet: Fleet) -> String {
         let node = fleet[slot].identity
+        if probeTimers[slot] != nil, let failure = fleet[slot].failure { return "\(node) is unstable: \(failure)" }
         guard let series = fleet.flapping[slot], series.lastChange > series.firstFailure else {
             return "\(node) is flapping"
         }

@@ -5,20 +5,28 @@
 struct AddressChoice: Hashable, Sendable {
     /// The last one that answered, with whatever result.
     private var proven: String?
-    /// The last one that stayed silent, and how many probes timed out since an answer.
+    /// The last one that was asked since that answer, and the number of those requests. They may still be waiting.
     private var silent: String?
-    private var timeouts = 0
+    private var unanswered = 0
 
     /// All addresses, in the order in which to try them.
     func order(_ addresses: [String]) -> [String] {
         guard addresses.count > 1 else { return addresses }
         // One late answer must not send further probes to addresses that never worked.
         let first =
-            proven.flatMap { timeouts < 2 ? addresses.firstIndex(of: $0) : nil }
+            proven.flatMap { unanswered < 2 ? addresses.firstIndex(of: $0) : nil }
             ?? silent.flatMap(addresses.firstIndex).map { $0 + 1 } ?? 0
         return Array(addresses[first...] + addresses[..<first])
     }
 
-    mutating func answered(at address: String) { (proven, silent, timeouts) = (address, nil, 0) }
-    mutating func timedOut(at address: String) { (silent, timeouts) = (address, timeouts + 1) }
+    mutating func asked(at address: String) {
+        silent = address
+        unanswered += 1
+    }
+
+    mutating func answered(at address: String) {
+        proven = address
+        silent = nil
+        unanswered = 0
+    }
 }

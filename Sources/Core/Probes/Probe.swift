@@ -20,8 +20,18 @@ package struct Probe: Hashable, Sendable {
     package var failureThreshold = 3
     /// Consecutive successes after which a failed target works again; at least 1.
     package var successThreshold = 1
+    /// Whether it was written as a URL, and not in the syntax of Kubernetes.
+    package var isOfURL = false
+
+    /// What a browser's user would wait for a page.
+    package static let timeoutOfURL = Duration.seconds(10)
 
     package init(_ check: Check) { self.check = check }
+
+    /// The outcome when its time has run out. Kubelet's default is short and often unstated, so the reason names that setting.
+    package func overtime(_ reason: String) -> ProbeOutcome {
+        .unanswered(isOfURL ? reason : "\(reason), as timeoutSeconds says")
+    }
 }
 
 /// A GET request. A status from 200 to 399 is a success.
@@ -49,6 +59,10 @@ package struct HTTPCheck: Hashable, Sendable {
     package var headers: [Header] = []
     /// Whether a certificate must be valid for the host. Kubelet never checks.
     package var verifies = false
+    /// The file with the CA certificates for that; nil: those of the system.
+    package var caFile: String?
+    /// A text that the body must contain; empty: any body will do.
+    package var expect = ""
 
     package init(port: UInt16) { self.port = port }
 }
@@ -200,5 +214,9 @@ package struct ProbePlan: Hashable, Sendable {
     /// Name servers, such as `127.0.0.1:8600`; empty: those of the system.
     package var nameServers: [String] = []
     package var mode = ProbeRule.Mode.adaptive
+    /// The targets of the prober's last run. Those that this plan lacks say goodbye.
+    package var formerTargets: [SavedTarget] = []
     package init() {}
+
+    package var isEmpty: Bool { targets.isEmpty && discoveries.isEmpty }
 }

@@ -1,7 +1,9 @@
 import PhiAccrual
+import PhiHeartbeatFormat
 
 extension ProbeTarget {
     /// Reads a target such as `http://10.0.0.5:8080/healthz` or `tcp://db-1:5432`. Its name is the host and port.
+    /// Its probe waits as long as for a web site, and verifies no certificate.
     /// - Throws: `InvalidTarget`, or `InvalidName` if the group is no valid name.
     package init(url: String, group: String) throws {
         guard let colon = url.firstRange(of: "://") else { throw InvalidTarget(url: url, reason: "it has no scheme") }
@@ -37,8 +39,10 @@ extension ProbeTarget {
         }
         guard scheme != "tcp" || path.isEmpty else { throw InvalidTarget(url: url, reason: "tcp has no path") }
         self.init(
-            identity: try NodeIdentity(group: group, name: "\(host.inURL):\(port)"), host: host,
-            probe: Probe(Probe.Check(scheme: scheme, login: login, port: port, path: path)))
+            identity: try NodeIdentity(group: group, name: host.inURL.prefix(bytes: 63 - "\(port)".count) + ":\(port)"),
+            host: host, probe: Probe(Probe.Check(scheme: scheme, login: login, port: port, path: path)))
+        probe.isOfURL = true
+        probe.timeout = Probe.timeoutOfURL
     }
 
     /// What a check asks, for people. It leaves out what may be secret: user, password, query, headers, and arguments.

@@ -21,6 +21,8 @@ package struct ProbedFleet: Sendable {
     /// Nodes whose probe waits for the first answer about a name.
     private var waiting: [ProbeDiscovery.Query: Set<Int>] = [:]
     private var requests: UInt64 = 0
+    /// The running probes beyond the first one of each target.
+    private var overlappingProbes = 0
     /// The next free instant for a probe between the slots.
     private var nextExtra = Int64.min
     /// For how long the prober did not run although it should have.
@@ -63,6 +65,9 @@ package struct ProbedFleet: Sendable {
             if numbers[target.identity] == nil { try add(target, origin: .configured, at: now) }
         }
         followListings(at: now)
+        for former in plan.formerTargets where numbers[former.identity] == nil {
+            sayGoodbye(try add(former.standIn, origin: .removed, at: now), at: now)
+        }
     }
 
     /// Leaves only the nodes that the new plan probes in the same way, and those that still have to repeat a goodbye.
@@ -144,7 +149,8 @@ package struct ProbedFleet: Sendable {
             civilOffset: civilOffset)
         if number == nodes.count { nodes.append(node) } else { nodes[number] = node }
         numbers[target.identity] = number
-        actions.append(.add(number, announcement, interval: target.probe.period.nanoseconds, target: target.location))
+        actions.append(.add(number, announcement, interval: target.probe.period.nanoseconds))
+        if let description = node.description { actions.append(.describe(number, description)) }
         for query in node.queries { names.follow(query, into: &actions) }
         probeSoon(number, at: now)
         return number
@@ -204,30 +210,50 @@ package struct ProbedFleet: Sendable {
 
     // MARK: Probes
 
+    /// Each target may have one connection. What that leaves of the limit on open files is for probes that overlap.
+    private var hasSpareFiles: Bool { numbers.count + overlappingProbes < maxTargets }
+
     /// Begins the next probe that is due.
     /// - Returns: False if none is.
     package mutating func beginNext(at now: Int64) -> Bool {
         guard let number = starts.popDue(at: now) else { return false }
         if nodes[number]?.hasLeft == true { retire(number, at: now) }
-        nodes[number]?.takeTurn(at: now, into: &actions)
+        let hasSpareFiles = hasSpareFiles
+        nodes[number]?.takeTurn(at: now, hasSpareFiles: hasSpareFiles, into: &actions)
         if let next = nodes[number]?.nextSlot { starts.schedule(number, at: next) }
         beginOverdue(number, at: now)
         return true
     }
 
     private mutating func beginOverdue(_ number: Int, at now: Int64) {
-        guard let node = nodes[number], node.attempt == nil, let turn = node.overdue else { return }
-        var attempt = ProbedNode.Attempt(turn: turn, began: now, pausedBefore: pausedTime)
+        guard let node = nodes[number], let turn = node.overdue, node.canBegin(hasSpareFiles: hasSpareFiles) else {
+            return
+        }
         let lookup = addresses(of: node, at: now)
         guard lookup != .pending else { return }
-        if case .found(let entries) = lookup { attempt.addresses = node.addresses.order(entries.map(\.host))[...] }
-        nodes[number]?.attempt = attempt
-        nodes[number]?.overdue = nil
-        if case .failed(let reason) = lookup { return conclude(number, .failure(reason), at: now) }
         let probe = node.rule.present
         let limit = probe.timeout.nanoseconds.addingSaturated(probe.check.port == nil ? Self.killingTime : 0)
-        timeouts.schedule(number, at: now.addingSaturated(limit))
-        request(number)
+        var attempt = RunningProbes.Attempt(
+            turn: turn, began: now, deadline: now.addingSaturated(limit), pausedBefore: pausedTime)
+        if case .found(let entries) = lookup { attempt.addresses = node.addresses.order(entries.map(\.host))[...] }
+        let index = node.running.attempts.count
+        change(number) { node, _ in node.begin(attempt) }
+        if case .failed(let reason) = lookup { return conclude(number, index, .failure(reason), at: now) }
+        request(number, index)
+    }
+
+    /// The only way to add or remove running probes, or to move their deadlines.
+    private mutating func change(_ number: Int, _ edit: (inout ProbedNode, inout [ProberAction]) -> Void) {
+        guard var node = nodes[number].take() else { return }
+        overlappingProbes -= node.running.attempts.dropFirst().count
+        edit(&node, &actions)
+        overlappingProbes += node.running.attempts.dropFirst().count
+        if let deadline = node.running.nextDeadline {
+            timeouts.schedule(number, at: deadline)
+        } else {
+            timeouts.cancel(number)
+        }
+        nodes[number] = node
     }
 
     private mutating func addresses(of node: ProbedNode, at now: Int64) -> KnownNames.Lookup {
@@ -246,62 +272,80 @@ package struct ProbedFleet: Sendable {
         return lookup
     }
 
-    private mutating func request(_ number: Int) {
+    /// - Parameter index: Among the node's running probes, as in the functions below.
+    private mutating func request(_ number: Int, _ index: Int) {
         requests += 1
         let ticket = ProbeTicket(target: number, request: requests)
-        nodes[number]?.attempt?.ticket = ticket
+        nodes[number]?.running.attempts[index].ticket = ticket
         guard let node = nodes[number] else { return }
         let probe = node.rule.present
+        let address = node.running.attempts[index].addresses.first
+        if let address { nodes[number]?.addresses.asked(at: address) }
         let request = ProbeRequest(
             ticket: ticket, node: node.key, probe: probe, host: node.target.host(of: probe.check) ?? "",
-            address: node.attempt?.addresses.first ?? "")
+            address: address ?? "")
         actions.append(.begin(request))
+    }
+
+    private func index(of ticket: ProbeTicket) -> Int? {
+        guard nodes.indices.contains(ticket.target) else { return nil }
+        return nodes[ticket.target]?.running.attempts.firstIndex { $0.ticket == ticket }
+    }
+
+    package mutating func note(unexpected answer: String, for ticket: ProbeTicket) {
+        if let index = index(of: ticket) { nodes[ticket.target]?.running.attempts[index].unexpectedAnswer = answer }
     }
 
     /// Applies how a request ended. One that was cancelled is ignored.
     package mutating func finish(_ ticket: ProbeTicket, _ outcome: ProbeOutcome, at now: Int64) {
         let number = ticket.target
-        guard nodes.indices.contains(number), var attempt = nodes[number]?.attempt, attempt.ticket == ticket else {
-            return
-        }
+        guard let index = index(of: ticket), var attempt = nodes[number]?.running.attempts[index] else { return }
         let address = attempt.addresses.popFirst()
         switch outcome {
         case .success, .failure:
             if let address { nodes[number]?.addresses.answered(at: address) }
-            return conclude(number, outcome, at: now)
+            return conclude(number, index, outcome, at: now)
         case .unreachable: attempt.refusal = attempt.refusal ?? outcome
         case .unknown, .unanswered: break
         }
-        nodes[number]?.attempt = attempt
-        if attempt.addresses.isEmpty { conclude(number, attempt.refusal ?? outcome, at: now) } else { request(number) }
+        nodes[number]?.running.attempts[index] = attempt
+        guard attempt.addresses.isEmpty else { return request(number, index) }
+        conclude(number, index, attempt.refusal ?? outcome, at: now)
     }
 
     /// Probes whose time is over have failed, unless the prober was paused meanwhile.
     package mutating func expire(at now: Int64) {
         while let number = timeouts.popDue(at: now) {
-            guard let node = nodes[number], let attempt = node.attempt else { continue }
+            guard let node = nodes[number],
+                let index = node.running.attempts.firstIndex(where: { $0.outcome == nil && $0.deadline <= now })
+            else { continue }
+            let attempt = node.running.attempts[index]
             guard pausedTime <= attempt.pausedBefore else {
-                timeouts.schedule(number, at: now.addingSaturated(pausedTime - attempt.pausedBefore))
-                nodes[number]?.attempt?.pausedBefore = pausedTime
+                change(number) { [pausedTime] node, _ in
+                    node.running.attempts[index].deadline = now.addingSaturated(pausedTime - attempt.pausedBefore)
+                    node.running.attempts[index].pausedBefore = pausedTime
+                }
                 continue
             }
             if let ticket = attempt.ticket { actions.append(.cancel(ticket)) }
-            if let address = attempt.addresses.first { nodes[number]?.addresses.timedOut(at: address) }
-            let timeout = node.rule.present.timeout.nanoseconds.seconds.formattedDuration
-            conclude(number, .unanswered("no answer within \(timeout)"), at: now)
+            let probe = node.rule.present
+            let timeout = probe.timeout.nanoseconds.seconds.formattedDuration
+            let outcome = attempt.unexpectedAnswer.map(ProbeOutcome.unanswered)
+            conclude(number, index, outcome ?? probe.overtime("no answer within \(timeout)"), at: now)
         }
     }
 
     private mutating func cancel(_ number: Int) {
-        timeouts.cancel(number)
-        if let ticket = nodes[number]?.attempt.take()?.ticket { actions.append(.cancel(ticket)) }
+        change(number) { node, actions in
+            actions += exchange(&node.running.attempts, with: []).compactMap(\.ticket).map(ProberAction.cancel)
+        }
     }
 
-    private mutating func conclude(_ number: Int, _ outcome: ProbeOutcome, at now: Int64) {
-        timeouts.cancel(number)
-        guard let attempt = nodes[number]?.attempt.take() else { return }
-        nodes[number]?.conclude(outcome, of: attempt, at: now, into: &actions)
-        if case .unlisted(let since, _) = nodes[number]?.listing, attempt.began >= since { retire(number, at: now) }
+    private mutating func conclude(_ number: Int, _ index: Int, _ outcome: ProbeOutcome, at now: Int64) {
+        guard let began = nodes[number]?.running.attempts[index].began else { return }
+        change(number) { node, actions in node.conclude(index, with: outcome, at: now, into: &actions) }
+        if nodes[number]?.hasLeft == true { return cancel(number) }
+        if case .unlisted(let since, _) = nodes[number]?.listing, began >= since { retire(number, at: now) }
         guard let node = nodes[number] else { return }
         if outcome.isSuccess {
             let soon = node.rule.isPromising ? now + Self.shortPeriod : .max

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiHeartbeatFormat
 
-/// One target of a prober: when it is due, its present probe, and what was sent for it.
+/// One target of a prober: when it is due, its present probes, and what was sent for it.
 struct ProbedNode: Sendable {
     enum Origin: Hashable {
         case configured
@@ -19,26 +19,14 @@ struct ProbedNode: Sendable {
         /// It is not probed any more, and has said goodbye so many times.
         case left(since: Int64, goodbyes: Int)
     }
-    enum Turn: Comparable { case extra, slot }
-    struct Attempt {
-        var turn: Turn
-        var began: Int64
-        /// For how long the prober had been paused when its time was last set.
-        var pausedBefore: Int64
-        /// The address that is asked now, and those that follow if it refuses.
-        var addresses: ArraySlice<String> = []
-        var ticket: ProbeTicket?
-        /// The first failure to connect.
-        var refusal: ProbeOutcome?
-    }
     let number: Int
     let target: ProbeTarget
     let key: NodeKey
     var origin: Origin
     var listing = Listing.listed
-    var attempt: Attempt?
-    /// A turn that came during the present probe, or before the host's name was resolved. As in kubelet, its probe begins as soon as it can.
-    var overdue: Turn?
+    var running = RunningProbes()
+    /// A turn whose probe could not begin, because of earlier probes or an unresolved name. As in kubelet, it begins as soon as it can.
+    var overdue: RunningProbes.Turn?
     var addresses = AddressChoice()
     private(set) var rule: ProbeRule
     private(set) var nextSlot: Int64
@@ -46,7 +34,9 @@ struct ProbedNode: Sendable {
     private var slots: ProbeSlots
     private let numbers: ProbeSlots
     private let start: Int64
+    private var history: ProbeHistory
     private var lastHeartbeat: UInt32?
+    private var lastReport: ProbeRule.Report?
     private var logged = ProbeOutcome.success()
 
     /// A detector accepts the third goodbye even if it finds their numbers implausible.
@@ -58,6 +48,7 @@ struct ProbedNode: Sendable {
     ) {
         (self.target, self.key, self.number, self.origin, start) = (target, key, number, origin, now)
         rule = ProbeRule(target, mode: mode)
+        history = ProbeHistory(failureThreshold: target.probe.failureThreshold)
         numbers = ProbeSlots(from: now, period: target.probe.period, key: key, civilOffset: civilOffset)
         slots = ProbeSlots(from: now, period: rule.present.period, key: key, civilOffset: civilOffset)
         nextSlot = slots.next(after: now)
@@ -71,9 +62,22 @@ struct ProbedNode: Sendable {
             .filter { KnownNames.fixedAddresses(of: $0) == nil }.map { .addresses($0) }
     }
 
+    /// What is probed, and how its last probes have ended; nil if nothing is probed.
+    var description: FailureReason? {
+        var description = target.location.map { FailureReason(naming: $0, of: target.identity) }
+        description?.tally = history.tally
+        return description
+    }
+
+    /// - Parameter hasSpareFiles: Whether the prober can afford a second connection to a target.
+    func canBegin(hasSpareFiles: Bool) -> Bool {
+        let count = running.attempts.count
+        return count == 0 || rule.allowsOverlap && hasSpareFiles && count < RunningProbes.maxCount
+    }
+
     /// It is due, for its next slot or before that.
-    mutating func takeTurn(at now: Int64, into actions: inout [ProberAction]) {
-        let turn: Turn = now >= nextSlot ? .slot : .extra
+    mutating func takeTurn(at now: Int64, hasSpareFiles: Bool, into actions: inout [ProberAction]) {
+        let turn: RunningProbes.Turn = now >= nextSlot ? .slot : .extra
         nextSlot = slots.next(after: now)
         if case .left(let since, let goodbyes) = listing {
             guard goodbyes < Self.goodbyes else { return }
@@ -81,35 +85,80 @@ struct ProbedNode: Sendable {
             return send(.leaving, at: now, into: &actions)
         }
         overdue = max(overdue ?? turn, turn)
-        if turn == .slot, rule.reachedSlot(age: .nanoseconds(now - start)) == .heartbeat {
+        let isBlocked = !canBegin(hasSpareFiles: hasSpareFiles)
+        if turn == .slot, rule.reachedSlot(age: age(at: now), isBlocked: isBlocked) == .heartbeat {
             sendHeartbeat(at: now, into: &actions)
         }
     }
 
+    mutating func begin(_ attempt: RunningProbes.Attempt) {
+        running.attempts.append(attempt)
+        overdue = nil
+        rule.began()
+    }
+
     /// Applies the outcome of a whole probe.
-    mutating func conclude(
-        _ outcome: ProbeOutcome, of attempt: Attempt, at now: Int64, into actions: inout [ProberAction]
-    ) {
+    /// - Parameter index: Among the running probes.
+    mutating func conclude(_ index: Int, with outcome: ProbeOutcome, at now: Int64, into actions: inout [ProberAction])
+    {
+        let attempt = running.attempts[index]
+        record(outcome, of: attempt, into: &actions)
+        let counting = running.end(index, with: outcome)
+        guard !attempt.isOvertaken else { return }
         if case .unlisted(_, isDraining: true) = listing, !outcome.isSuccess { return leave(at: now, into: &actions) }
-        let hadTimedOut = rule.hasTimedOut
-        let report = rule.ended(outcome, age: .nanoseconds(attempt.began - start), isExtra: attempt.turn == .extra)
+        for (attempt, outcome) in counting {
+            rule.count(outcome, age: age(at: attempt.began), isExtra: attempt.turn == .extra)
+        }
         if outcome.isSuccess, slots != numbers { (slots, nextSlot) = (numbers, numbers.next(after: now)) }
-        if case .unlisted(let since, _) = listing, attempt.began >= since, report == .heartbeat, outcome.isSuccess {
+        if case .unlisted(let since, _) = listing, attempt.began >= since, rule.isSound {
             listing = .unlisted(since: since, isDraining: true)
         }
+        // Failures may have waited for this probe. They are newer, but a success must still end a suspicion.
+        if outcome.isSuccess || counting.isEmpty { report(outcome, of: attempt, at: now, into: &actions) }
+        if let newest = counting.last, !newest.outcome.isSuccess {
+            report(newest.outcome, of: newest.attempt, at: now, into: &actions)
+        }
+    }
+
+    private func age(at instant: Int64) -> Duration { .nanoseconds(instant - start) }
+
+    /// Failures that the rule excuses do not count here either.
+    private mutating func record(
+        _ outcome: ProbeOutcome, of attempt: RunningProbes.Attempt, into actions: inout [ProberAction]
+    ) {
+        if case .unknown = outcome { return }
+        let isExcused = attempt.turn == .extra || rule.isInDelay(age(at: attempt.began))
+        guard !rule.isStarting, outcome.isSuccess || !isExcused else { return }
+        let former = history.tally
+        history.record(error: outcome.reason)
+        if history.tally != former, let description { actions.append(.describe(number, description)) }
+    }
+
+    private mutating func report(
+        _ outcome: ProbeOutcome, of attempt: RunningProbes.Attempt, at now: Int64, into actions: inout [ProberAction]
+    ) {
+        let report = rule.report(outcome)
+        // Between slots it is a late heartbeat of the last one, like a repetition for a new subscriber.
+        let due = attempt.turn == .slot ? attempt.began : numbers.last(at: attempt.began)
         if report == .heartbeat {
             // The detector may have suspected the target only after the last report.
-            if hadTimedOut { reportTimeout(at: now, into: &actions) }
-            // Between slots it is a late heartbeat of the last one, like a repetition for a new subscriber.
-            sendHeartbeat(at: attempt.turn == .slot ? attempt.began : numbers.last(at: attempt.began), into: &actions)
+            if lastReport == .failureIfUnheard { reportTimeout(at: now, into: &actions) }
+            sendHeartbeat(at: due, into: &actions)
         }
         // A reason counts from the last heartbeat on, and must come before its report.
-        if let reason = outcome.reason {
-            actions.append(
-                .explain(FailureReason(reason, of: target.identity, probing: target.location(of: rule.present.check))))
+        let location = target.location(of: rule.present.check)
+        var reason = outcome.reason.map { FailureReason($0, of: target.identity, probing: location) }
+        reason?.tally = history.tally
+        // Only a failure takes the number of its slot. The next success may come in the same slot, and must be a real heartbeat.
+        if report == .provisionalHeartbeat, let heartbeat = heartbeat(at: due) {
+            if !outcome.isSuccess { lastHeartbeat = heartbeat.sequence }
+            reason = reason ?? description
+            reason?.provisional = ProvisionalHeartbeat(heartbeat, limit: rule.maxUndecidedAnswers)
         }
+        if let reason { actions.append(.explain(number, reason)) }
         if report == .failure { send(.failed, at: now, into: &actions) }
         if report == .failureIfUnheard { reportTimeout(at: now, into: &actions) }
+        lastReport = report ?? lastReport
         if outcome != logged { actions.append(.log(.changed(target.identity, outcome))) }
         logged = outcome
     }
@@ -130,11 +179,17 @@ struct ProbedNode: Sendable {
         actions.append(.send(number, .failed, sequence: lastHeartbeat ?? 0, sent: now))
     }
 
-    /// At most one for each slot.
     private mutating func sendHeartbeat(at instant: Int64, into actions: inout [ProberAction]) {
+        guard let heartbeat = heartbeat(at: instant) else { return }
+        lastHeartbeat = heartbeat.sequence
+        actions.append(.send(number, .alive, sequence: heartbeat.sequence, sent: instant))
+    }
+
+    /// Nil if this slot or a later one has had its heartbeat.
+    private func heartbeat(at instant: Int64) -> Heartbeat? {
         let sequence = numbers.sequence(at: instant)
-        guard lastHeartbeat.map({ Int32(bitPattern: sequence &- $0) > 0 }) ?? true else { return }
-        lastHeartbeat = sequence
-        actions.append(.send(number, .alive, sequence: sequence, sent: instant))
+        guard lastHeartbeat.map({ Int32(bitPattern: sequence &- $0) > 0 }) ?? true else { return nil }
+        return Heartbeat(
+            key: key, sequence: sequence, sent: instant, announcedInterval: target.probe.period.nanoseconds)
     }
 }

@@ -8,10 +8,12 @@ package enum ProberAction: Sendable {
     case followNoLonger(ProbeDiscovery.Query)
     case begin(ProbeRequest)
     case cancel(ProbeTicket)
-    /// The interval is in nanoseconds, and the target is a `ProbeTarget.location`.
-    case add(Int, NodeAnnouncement, interval: Int64, target: String?)
+    /// The interval is in nanoseconds.
+    case add(Int, NodeAnnouncement, interval: Int64)
+    /// What goes before the node's next heartbeat, and before each later one that announces the node.
+    case describe(Int, FailureReason)
     case send(Int, Heartbeat.Report, sequence: UInt32, sent: Int64)
-    case explain(FailureReason)
+    case explain(Int, FailureReason)
     case remove(Int)
     case log(ProberNote)
 }

@@ -125,5 +125,8 @@ package final class SubscriberIncidentHost: IncidentHost {
     /// Subscribers do not know of each other.
     package func share(incidentsOf tracker: IncidentTracker, at now: Instant) {}
 
+    /// A subscriber cannot ask. The detector publishes a result when its own alert is due.
+    package func request(_ probes: AwaitedProbes) {}
+
     package func warn(_ sentence: String) { Console.note(sentence) }
 }

@@ -91,6 +91,17 @@ extension Exposition {
             let labels = status.identity.flatMap { detector.labels[$0] } ?? [:]
             addInfo(["group": group, "node": node], foreign: labels)
         }
+        let probed = nodes.compactMap { group, node, status in
+            status.identity.flatMap { detector.probes[$0] }.map { (group, node, $0) }
+        }
+        gauge("phi_node_probe_failure_ratio", "Share of the recent probes of a node that failed.")
+        for (group, node, probes) in probed {
+            add(Double(probes.failed) / Double(probes.count), ["group": group, "node": node])
+        }
+        gauge("phi_node_probe_last_error", "Always 1. The label error says why the last of those probes failed.")
+        for (group, node, probes) in probed {
+            if let error = probes.lastError { add(1, ["group": group, "node": node, "error": error]) }
+        }
     }
 
     fileprivate mutating func addReception(_ detector: ServiceMeasurements.OfDetector) {

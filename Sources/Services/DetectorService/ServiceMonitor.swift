@@ -142,6 +142,8 @@ package struct ServiceMeasurements: Sendable {
         package var wallOffset: Int64
         /// The labels of the nodes that the census describes.
         package var labels: [NodeIdentity: [String: String]] = [:]
+        /// Those of the same nodes that are probed.
+        package var probes: [NodeIdentity: RecentProbes] = [:]
     }
     package var levels: [String]
     package var listening: Listening
@@ -162,15 +164,18 @@ package struct ServiceMeasurements: Sendable {
 struct PendingCensus: Sendable {
     var census: NodeCensus
     var labels: [NodeIdentity: [String: String]] = [:]
+    var probes: [NodeIdentity: RecentProbes] = [:]
     var deliver: @Sendable (ServiceMeasurements.OfDetector) -> Void
 
-    /// Does the next step, and looks up the labels of the nodes that this step has described.
+    /// Does the next step, and looks up the labels and probes of the nodes that this step has described.
     /// - Returns: Whether the census is complete.
     mutating func proceed<Model>(in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Bool {
         let described = census.nodes.count
         let isComplete = fleet.detector.inspector.proceed(with: &census, at: now)
-        for case let node? in census.nodes[described...].map(\.identity) {
+        for status in census.nodes[described...] {
+            guard let node = status.identity else { continue }
             labels[node] = fleet.presentLabels(of: node)
+            probes[node] = fleet.recentProbes(of: status)
         }
         return isComplete
     }

@@ -11,8 +11,8 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var heartbeats: [Endpoint] = ["tcp://127.0.0.1:7710"]
     /// Endpoints to connect to, of nodes that bind.
     package var connect: [Endpoint] = []
-    /// The file with targets that the service probes; nil: it probes none.
-    package var probe: String?
+    /// The targets that the service probes; nil: it probes none.
+    package var probe: ProbeSource?
     /// Which of the reachable nodes this service watches.
     package var shard = Shard.whole
     /// Endpoints to bind for the event feed.

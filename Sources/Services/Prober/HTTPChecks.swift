@@ -11,13 +11,19 @@ final class HTTPChecks {
         let ticket: ProbeTicket
         let host: String
         var redirects = 0
-        var received = 0
+        var body = BodySearch(for: "")
+        var caFile: String?
+        /// Where libcurl says what is wrong with a certificate.
+        let error = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
         /// Nil unless it is a gRPC probe.
         var answer: GRPCAnswer?
         /// libcurl needs them until the transfer ends.
         var lists: [UnsafeMutablePointer<curl_slist>?] = []
         init(_ ticket: ProbeTicket, host: String) { (self.ticket, self.host) = (ticket, host) }
-        deinit { for list in lists { curl_slist_free_all(list) } }
+        deinit {
+            for list in lists { curl_slist_free_all(list) }
+            error.deallocate()
+        }
 
         func list(of lines: [String]) -> UnsafeMutablePointer<curl_slist>? {
             let list = lines.reduce(nil) { list, line in curl_slist_append(list, line) }
@@ -32,8 +38,8 @@ final class HTTPChecks {
     private var idle: [UnsafeMutableRawPointer] = []
     /// When libcurl wants to be called; nil if it does not.
     private(set) var wakeUp: Int64?
-    /// As kubelet: the rest of a body is not read.
-    private static let maxBody = 10_240
+    /// `CURLOPT_CA_CACHE_TIMEOUT`, which headers before version 7.87 lack. By default, a new CA file would count only after a day.
+    private static let caCacheTimeout = CURLoption(rawValue: 321)
 
     init(watching files: ReadinessSet) {
         self.files = files
@@ -56,8 +62,8 @@ final class HTTPChecks {
     private static let initialisation = curl_global_init(Int(CURL_GLOBAL_ALL))
 
     deinit {
-        for (transfer, _) in transfers { curl_multi_remove_handle(handle, transfer) }
-        for transfer in Array(transfers.keys) + idle { curl_easy_cleanup(transfer) }
+        for transfer in Array(transfers.keys) { release(transfer) }
+        for transfer in idle { curl_easy_cleanup(transfer) }
         curl_multi_cleanup(handle)
     }
 
@@ -72,7 +78,10 @@ final class HTTPChecks {
     /// - Returns: How the probe ended, if it did at once.
     func begin(_ check: HTTPCheck, for request: ProbeRequest) -> ProbeOutcome? {
         begin(request, url: check.url(at: request.host), headers: check.headerLines, verifies: check.verifies) {
-            easy, _ in
+            easy, transfer in
+            transfer.body = BodySearch(for: check.expect)
+            transfer.caFile = check.caFile
+            if check.verifies { CertificateAuthorities.current(chosen: check.caFile).apply(to: easy) }
             guard let credentials = check.credentials else { return }
             phi_curl_set_pointer(easy, CURLOPT_USERNAME, credentials.user)
             phi_curl_set_pointer(easy, CURLOPT_PASSWORD, credentials.password)
@@ -113,10 +122,11 @@ final class HTTPChecks {
             (CURLOPT_NOSIGNAL, 1), (CURLOPT_FRESH_CONNECT, 1), (CURLOPT_FORBID_REUSE, 1),
             (CURLOPT_SSL_VERIFYPEER, verifies ? 1 : 0), (CURLOPT_SSL_VERIFYHOST, verifies ? 2 : 0),
             // Only HTTP and HTTPS, also after redirects.
-            (CURLOPT_PROTOCOLS, 3), (CURLOPT_REDIR_PROTOCOLS, 3),
+            (CURLOPT_PROTOCOLS, 3), (CURLOPT_REDIR_PROTOCOLS, 3), (Self.caCacheTimeout, 60),
         ] { phi_curl_set(easy, option, value) }
         phi_curl_set_close_on_exec(easy)
-        if verifies { CertificateAuthorities.current().apply(to: easy) }
+        transfer.error.initialize(to: 0)
+        phi_curl_set_pointer(easy, CURLOPT_ERRORBUFFER, transfer.error)
         // With this folder, libcurl would read all certificates anew for each probe. The file of the system has them, too.
         phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil)
         phi_curl_set_pointer(easy, CURLOPT_PROXY, "")  // none, whatever the environment says
@@ -129,9 +139,10 @@ final class HTTPChecks {
             { bytes, size, count, context in
                 guard let context else { return 0 }
                 let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
-                transfer.received += size * count
-                guard transfer.received <= HTTPChecks.maxBody else { return 0 }  // ends the transfer
-                transfer.answer?.body += UnsafeRawBufferPointer(start: bytes, count: size * count)
+                let piece = UnsafeRawBufferPointer(start: bytes, count: size * count)
+                transfer.body.read(piece)
+                guard !transfer.body.hasEnough else { return 0 }  // ends the transfer
+                transfer.answer?.body += piece
                 return size * count
             }, Unmanaged.passUnretained(transfer).toOpaque())
         configure(easy, transfer)
@@ -147,6 +158,7 @@ final class HTTPChecks {
 
     private func release(_ easy: UnsafeMutableRawPointer) {
         curl_multi_remove_handle(handle, easy)
+        phi_curl_set_pointer(easy, CURLOPT_ERRORBUFFER, nil)
         if let transfer = transfers.removeValue(forKey: easy) { handles[transfer.ticket] = nil }
         if idle.count < 100 { idle.append(easy) } else { curl_easy_cleanup(easy) }
     }
@@ -181,9 +193,14 @@ final class HTTPChecks {
 
     /// Nil if there was an answer.
     private func failure(of easy: UnsafeMutableRawPointer, _ transfer: Transfer, _ code: CURLcode) -> ProbeOutcome? {
-        let isLongBody = code == CURLE_WRITE_ERROR && transfer.received > Self.maxBody
+        let isLongBody = code == CURLE_WRITE_ERROR && transfer.body.hasEnough
         guard code != CURLE_OK, !isLongBody, transfer.answer?.isComplete != true else { return nil }
-        if code == CURLE_SSL_CACERT_BADFILE { return .failure(CertificateAuthorities.current().unreadable) }
+        if code == CURLE_SSL_CACERT_BADFILE {
+            return .failure(CertificateAuthorities.current(chosen: transfer.caFile).unreadable)
+        }
+        if code == CURLE_PEER_FAILED_VERIFICATION, transfer.error.pointee != 0 {
+            return .failure(String(cString: transfer.error))
+        }
         var reason = String(cString: curl_easy_strerror(code)).lowercased()
         guard code == CURLE_COULDNT_CONNECT else {
             return .failure(transfer.answer == nil ? reason : "no gRPC answer: \(reason)")
@@ -203,11 +220,11 @@ final class HTTPChecks {
         phi_curl_get_text(easy, CURLINFO_REDIRECT_URL, &url)
         let redirect = url.map { String(cString: $0) }.flatMap { url in Self.host(of: url).map { (url, $0) } }
         switch HTTPOutcome(status: status, redirect: redirect, host: transfer.host, redirects: transfer.redirects) {
-        case .success(let warning): return .success(warning: warning)
+        case .success(let warning): return transfer.body.outcome(warning: warning)
         case .failure(let reason): return .failure(reason)
         case .follow(let url):
             transfer.redirects += 1
-            transfer.received = 0
+            transfer.body.restart()
             curl_multi_remove_handle(handle, easy)
             phi_curl_set_pointer(easy, CURLOPT_URL, url)
             curl_multi_add_handle(handle, easy)

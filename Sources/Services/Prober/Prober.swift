@@ -16,13 +16,8 @@ package final class Prober: Service {
         package var plan: ProbePlan
         /// Detectors to connect to.
         package var connect: [Endpoint] = []
-        /// Endpoints to bind, for detectors that connect to it.
-        package var bind: [Endpoint] = []
         package init(_ plan: ProbePlan) { self.plan = plan }
     }
-    package let boundEndpoints: [Endpoint]
-    /// For a detector in the same process.
-    package let progress: SourceProgress
     private let thread: ServiceThread
     private let plans: Mailbox<ProbePlan>
     private let nameServers: [String]
@@ -34,19 +29,19 @@ package final class Prober: Service {
 
     /// Starts to probe.
     ///
-    /// - Parameter context: Nil for a new one. That of a detector lets it connect to an `inproc://` endpoint.
+    /// - Parameter source: What connects it with a detector in the same process, if there is one.
     /// - Throws: `TooManyTargets`, `LabelsTooLong`, `CannotResolve`, `NoEndpoint`, or `ZeroMQError` for an endpoint that cannot be used.
-    package init(_ configuration: Configuration, in context: Context? = nil, logger: Logger) throws {
-        guard !configuration.connect.isEmpty || !configuration.bind.isEmpty else { throw NoEndpoint() }
+    package init(_ configuration: Configuration, as source: LocalSource? = nil, logger: Logger) throws {
+        guard !configuration.connect.isEmpty || source != nil else { throw NoEndpoint() }
         try Self.checkNumberOfTargets(in: configuration.plan)
         let count = configuration.plan.targets.count
-        // A target may have a heartbeat, a reason, and a report on their way.
+        // A target may have a description, a heartbeat or a report, and a reason on their way.
         let queue = 1000 + 3 * (count + configuration.plan.discoveries.count * ProbeDiscovery.maxTargets)
         let sender = try HeartbeatSender(
-            connect: configuration.connect, bind: configuration.bind, queue: Int32(clamping: queue), in: context)
-        boundEndpoints = sender.boundEndpoints
-        let (stopping, progress) = (try WakeUp(), SourceProgress(at: MonotonicClock.now))
-        self.progress = progress
+            connect: configuration.connect, bind: source.map { [$0.endpoint] } ?? [], queue: Int32(clamping: queue),
+            in: source?.context)
+        let stopping = try WakeUp()
+        let progress = source?.progress ?? SourceProgress(at: MonotonicClock.now)
         plans = try Mailbox()
         nameServers = configuration.plan.nameServers
         self.logger = logger

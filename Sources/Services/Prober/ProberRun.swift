@@ -97,8 +97,11 @@ struct ProberRun: ~Copyable {
     private mutating func receive() {
         for (token, interest) in files.ready() {
             switch ReadyFile(token: token) {
-            case .tcp(let number):
-                if let (ticket, outcome) = tcp.proceed(number) { fleet.finish(ticket, outcome, at: Self.now) }
+            case .tcp(let descriptor):
+                if let (ticket, outcome) = tcp.proceed(descriptor) { fleet.finish(ticket, outcome, at: Self.now) }
+                if let (ticket, answer) = tcp.unexpectedAnswer(at: descriptor) {
+                    fleet.note(unexpected: answer, for: ticket)
+                }
             case .http(let descriptor): http.proceed((descriptor, interest))
             case .names(let descriptor): names.proceed(descriptor, interest)
             }
@@ -128,15 +131,17 @@ struct ProberRun: ~Copyable {
         case .begin(let request):
             if let outcome = begin(request) { fleet.finish(request.ticket, outcome, at: Self.now) }
         case .cancel(let ticket):
-            tcp.end(ticket.target)
+            tcp.end(ticket)
             http.end(ticket)
-        case .add(let number, let announcement, let interval, let target):
+        case .add(let number, let announcement, let interval):
             // Without an incarnation, a restart of the prober is none of the target.
-            let preface = target.map { FailureReason(naming: $0, of: announcement.identity).frame }
-            senders[number] = nodes.add(announcement, interval: interval, incarnation: 0, preface: preface)
+            senders[number] = nodes.add(announcement, interval: interval, incarnation: 0)
+        case .describe(let number, let description):
+            if let node = senders[number] { nodes.describe(node, as: description) }
         case .send(let number, let report, let sequence, let sent):
             if let node = senders[number] { try nodes.send(node, report, sequence: sequence, sent: sent, at: Self.now) }
-        case .explain(let reason): try nodes.send(reason)
+        case .explain(let number, let reason):
+            if let node = senders[number] { try nodes.send(reason, of: node) }
         case .remove(let number):
             if let node = senders.removeValue(forKey: number) { try nodes.remove(node, isFailure: true, at: Self.now) }
         case .log(let note): logger.log(note)
@@ -166,7 +171,7 @@ struct ProberRun: ~Copyable {
             let outcome: ProbeOutcome =
                 switch ending {
                 case .exited(0): .success()
-                case .overtime: .unanswered("\(ending)")
+                case .overtime: request.probe.overtime("\(ending)")
                 default: .failure("\(ending)")
                 }
             commands.put(CommandResult(request: request, outcome: outcome))

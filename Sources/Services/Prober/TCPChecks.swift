@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiPlatform
 import PhiProbes
 
-/// TCP probes on their way: at most one for each target.
+/// TCP probes on their way.
 struct TCPChecks {
     private struct Connection {
         let ticket: ProbeTicket
@@ -10,8 +10,15 @@ struct TCPChecks {
         let check: TCPCheck
         var isEstablished = false
         var received: [UInt8] = []
+
+        /// Nil if nothing has arrived.
+        var unexpectedAnswer: String? {
+            let start = String(decoding: received.prefix(60), as: UTF8.self).escapingControls
+            return start.isEmpty ? nil : "unexpected answer \"\(start)\""
+        }
     }
-    private var connections: [Int: Connection] = [:]
+    private var connections: [Int32: Connection] = [:]
+    private var descriptors: [ProbeTicket: Int32] = [:]
     private let files: ReadinessSet
     /// Bytes of an answer that are searched for what is expected.
     private static let maxAnswer = 4096
@@ -23,31 +30,39 @@ struct TCPChecks {
         let (descriptor, code) = address.beginConnecting(to: check.port)
         if [EMFILE, ENFILE, ENOBUFS, ENOMEM, EADDRNOTAVAIL].contains(code) { return .unknown(Self.reason(code)) }
         guard descriptor >= 0 else { return .unreachable(Self.reason(code), isRefusal: code == ECONNREFUSED) }
-        connections[ticket.target] = Connection(ticket: ticket, descriptor: descriptor, check: check)
-        files.watch(descriptor, for: .write, as: ReadyFile.tcp(target: ticket.target).token)
+        connections[descriptor] = Connection(ticket: ticket, descriptor: descriptor, check: check)
+        descriptors[ticket] = descriptor
+        files.watch(descriptor, for: .write, as: ReadyFile.tcp(descriptor: descriptor).token)
         return nil
     }
 
-    /// The connection of a target is ready.
+    /// A connection is ready.
     /// - Returns: How its probe ended, if it did.
-    mutating func proceed(_ target: Int) -> (ProbeTicket, ProbeOutcome)? {
-        guard var connection = connections[target] else { return nil }
-        guard let outcome = proceed(&connection, target) else {
-            connections[target] = connection
+    mutating func proceed(_ descriptor: Int32) -> (ProbeTicket, ProbeOutcome)? {
+        guard var connection = connections[descriptor] else { return nil }
+        guard let outcome = proceed(&connection) else {
+            connections[descriptor] = connection
             return nil
         }
-        end(target)
+        end(connection.ticket)
         return (connection.ticket, outcome)
     }
 
-    /// Closes the connection of a target.
-    mutating func end(_ target: Int) {
-        guard let connection = connections.removeValue(forKey: target) else { return }
-        files.ignore(connection.descriptor)
-        close(connection.descriptor)
+    /// What a server has said instead of the expected text, while its probe still waits for that text.
+    func unexpectedAnswer(at descriptor: Int32) -> (ProbeTicket, String)? {
+        guard let connection = connections[descriptor], let answer = connection.unexpectedAnswer else { return nil }
+        return (connection.ticket, answer)
     }
 
-    private func proceed(_ connection: inout Connection, _ target: Int) -> ProbeOutcome? {
+    /// Closes the connection of a probe.
+    mutating func end(_ ticket: ProbeTicket) {
+        guard let descriptor = descriptors.removeValue(forKey: ticket) else { return }
+        connections[descriptor] = nil
+        files.ignore(descriptor)
+        close(descriptor)
+    }
+
+    private func proceed(_ connection: inout Connection) -> ProbeOutcome? {
         guard connection.isEstablished else {
             let code = connectionError(of: connection.descriptor)
             guard code == 0 else { return .unreachable(Self.reason(code), isRefusal: code == ECONNREFUSED) }
@@ -57,7 +72,7 @@ struct TCPChecks {
             guard text.isEmpty || text.withUnsafeBytes({ writeBytes($0, to: connection.descriptor) }) == text.count
             else { return .failure("cannot send to it") }
             connection.isEstablished = true
-            files.watch(connection.descriptor, for: .read, as: ReadyFile.tcp(target: target).token)
+            files.watch(connection.descriptor, for: .read, as: ReadyFile.tcp(descriptor: connection.descriptor).token)
             return nil
         }
         var bytes = [UInt8](repeating: 0, count: Self.maxAnswer)
@@ -66,8 +81,7 @@ struct TCPChecks {
         connection.received += bytes.prefix(max(0, count))
         if !connection.received.ranges(of: Array(connection.check.expect.utf8)).isEmpty { return .success() }
         guard count <= 0 || connection.received.count >= Self.maxAnswer else { return nil }
-        let start = String(decoding: connection.received.prefix(60), as: UTF8.self).escapingControls
-        return .failure(start.isEmpty ? "closed without an answer" : "unexpected answer \"\(start)\"")
+        return .failure(connection.unexpectedAnswer ?? "closed without an answer")
     }
 
     private static func reason(_ code: Int32) -> String { String(cString: strerror(code)).lowercased() }

@@ -7,7 +7,7 @@ import PhiZeroMQ
 package struct LocalSource: Sendable {
     /// The context of its socket. The detector uses the same.
     package var context: Context
-    /// An `inproc://` endpoint that it has bound.
+    /// An `inproc://` endpoint that it binds.
     package var endpoint: Endpoint
     package var progress: SourceProgress
     /// Nil unless the thread is an agent of a cluster.

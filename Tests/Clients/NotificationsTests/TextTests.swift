@@ -41,7 +41,8 @@ import Testing
             bench.update([state])
             bench.run(for: .seconds(100))
         }
-        let (cause, nodes) = ("3 nodes with rack=2 are down", "Nodes: db/1, db/2, db/3\nLabels: env=prod, rack=2")
+        let cause = "3 nodes with rack=2 are down: db/1, db/2, db/3"
+        let nodes = "Nodes: db/1, db/2, db/3\nLabels: env=prod, rack=2"
         let (since, sender) = ("Since 1970-01-01 00:00:00 UTC", "Sent by here\n\(link)")
         #expect(
             texts(bench) == [
@@ -79,7 +80,7 @@ import Testing
         bench.update(last.incident.closed())
         bench.run(for: .zero)
         let end = try #require(bench.accepted.last?.messages.first?.incident)
-        #expect(end.cause == "3 nodes with rack=2 are down" && end.count == 3)
+        #expect(end.cause == "3 nodes with rack=2 are down: db/1, db/2, db/3" && end.count == 3)
     }
 
     @Test(arguments: Receiver.Kind.allCases.filter(\.traits.getsIncidents))

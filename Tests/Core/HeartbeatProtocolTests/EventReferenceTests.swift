@@ -44,6 +44,7 @@ import Testing
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
         change.failure = "status 503"
+        change.target = "http://h:80/"
         change.run = TransitionMessage.Run()
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
@@ -75,6 +76,8 @@ import Testing
                 .holdReleased(group: nil), .duplicateAgent(node), .clusterJoined(""),
                 .clusterLost(""), .node(NodeNotice(.relabelled, node)), .node(NodeNotice(.forgotten, node)),
                 .node(NodeNotice(.runFailed(reason: ""), node)), .node(NodeNotice(.invalidJobOptions(""), node)),
+                .node(NodeNotice(.probeFailed(reason: ""), node)), .node(NodeNotice(.probesSteady, node)),
+                .node(NodeNotice(.probesUnstable(reason: "", seconds: 1), node)),
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.

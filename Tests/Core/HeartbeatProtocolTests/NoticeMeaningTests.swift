@@ -9,6 +9,7 @@ import Testing
         .restarted(.init(from: nil, to: nil, life: nil)),
         .relabelled, .forgotten, .paused(seconds: 2), .paused(seconds: nil), .resumed, .flapping, .runFailed,
         .runSucceeded, .connectionClosed(graceSeconds: 2), .failureReported,
+        .probeFailed, .probesUnstable(seconds: 300), .probesSteady,
         .hold(.begins), .hold(.omitted), .detectorStarted(awaySeconds: nil), .detectorStarted(awaySeconds: 4),
         .detectorStopped, .detectorPaused(seconds: 1), .detectorPaused(seconds: 1, count: 2),
         .machineSuspended(seconds: 3),

@@ -166,8 +166,8 @@ struct ProbedWorld {
                 if let outcome = answer(to: request) {
                     schedule(.answer(request.ticket, outcome), in: .milliseconds(2))
                 }
-            case .cancel: break
-            case .add(let number, let announcement, let interval, _):
+            case .cancel, .describe: break
+            case .add(let number, let announcement, let interval):
                 senders[number] = Sender(announcement: announcement, interval: interval)
             case .send(let number, let report, let sequence, let sent):
                 guard var sender = senders[number] else { continue }
@@ -176,7 +176,7 @@ struct ProbedWorld {
                 sender.last?.report = report
                 senders[number] = sender
                 deliver(sender)
-            case .explain(let reason): reasons[reason.node] = reason.text
+            case .explain(_, let reason): deliver(reason)
             case .remove(let number): senders[number] = nil
             case .log(let note): notes.append(note)
             }
@@ -195,6 +195,14 @@ struct ProbedWorld {
             servers[request.address]?.blips = max(0, server.blips - 1)
             return .failure("status 503")
         }
+    }
+
+    private mutating func deliver(_ reason: FailureReason) {
+        if !reason.onlyNamesTarget { reasons[reason.node] = reason.text }
+        guard isSubscribed, let heartbeat = reason.provisional?.heartbeat,
+            [.learning, .trusted].contains(verdict(reason.node))
+        else { return }
+        withDetector { detector, now, events in _ = detector.receive(heartbeat, at: now, into: &events) }
     }
 
     private mutating func deliver(_ sender: Sender) {

@@ -69,6 +69,7 @@ struct `A prober with its detector` {
         let period = Int64.seconds(Int64.random(in: 2...20, using: &random))
         let threshold = Int64.random(in: 2...6, using: &random)
         world.plan.targets[0].probe.period = .nanoseconds(period)
+        world.plan.targets[0].probe.timeout = .seconds(1)
         world.plan.targets[0].probe.failureThreshold = Int(threshold)
         try world.startProber()
         // A new target has a longer timeout, because little is known about its link.
@@ -94,8 +95,10 @@ struct `A prober with its detector` {
     }
 
     /// Such a hang is shorter than the detector's timeout. The kubelet would act on it, so it is an outage and no lateness.
-    @Test(arguments: [1, 2]) func `learns no short hang that reaches the threshold`(threshold: Int) throws {
+    @Test(arguments: [1, 2], [1, 10])
+    func `learns no short hang that reaches the threshold`(threshold: Int, timeout: Int) throws {
         var world = try world(["http://10.0.0.1"])
+        world.plan.targets[0].probe.timeout = .seconds(timeout)
         let period = Int64.seconds(10)
         world.plan.targets[0].probe.failureThreshold = threshold
         try world.startProber()
@@ -111,6 +114,23 @@ struct `A prober with its detector` {
         #expect(world.verdict(try node("10.0.0.1:80")) == .suspected)
     }
 
+    @Test func `says goodbye for a target that was removed while both were away`() throws {
+        var world = try world(["http://10.0.0.1", "http://10.0.0.2"])
+        try world.startProber()
+        world.run(for: .seconds(60))
+        world.stopDetector()
+        world.stopProber(gracefully: true)
+        let saved = SavedTarget.bytes(of: world.plan.savedTargets)
+        world.plan.targets.removeLast()
+        world.plan.formerTargets = try SavedTarget.list(in: saved)
+        world.run(for: .seconds(5))
+        world.startDetector(restoring: true)
+        try world.startProber()
+        world.run(for: .seconds(100))
+        #expect(try [world.verdict(node("10.0.0.1:80")), world.verdict(node("10.0.0.2:80"))] == [.trusted, .left])
+        #expect(!world.transitions.contains { $0.to == .suspected })
+    }
+
     @Test func `hears a target at once, and not after a period`() throws {
         var world = try world(["http://10.0.0.1"])
         world.plan.targets[0].probe.period = .seconds(3600)
@@ -122,6 +142,7 @@ struct `A prober with its detector` {
     @Test func `moves on from an address that falls silent before the target has failed`() throws {
         var world = try world(["http://shop"])
         world.plan.mode = .fixed
+        world.plan.targets[0].probe.timeout = .seconds(1)
         world.zone[.addresses("shop")] = [.init(host: "10.0.0.1"), .init(host: "10.0.0.2")]
         try world.startProber()
         world.run(for: .seconds(60))
@@ -170,11 +191,13 @@ struct `A prober with its detector` {
         var fleet = try ProbedFleet(world(["http://10.0.0.1"]).plan, maxTargets: 1, at: 0, civilOffset: .days(1))
         func reasons(at now: Int64) -> [String] {
             fleet.expire(at: now)
-            return fleet.dequeueActions().compactMap { if case .explain(let reason) = $0 { reason.text } else { nil } }
+            return fleet.dequeueActions().compactMap {
+                if case .explain(_, let reason) = $0 { reason.text } else { nil }
+            }
         }
         let began = fleet.beginNext(at: 0)
         fleet.notePause(.seconds(2))
-        #expect(began && reasons(at: .seconds(2)) == [])
-        #expect(reasons(at: .seconds(4)) == ["no answer within 1 s (probe of http://10.0.0.1:80/)"])
+        #expect(began && reasons(at: .seconds(11)) == [])
+        #expect(reasons(at: .seconds(13)) == ["no answer within 10 s (probe of http://10.0.0.1:80/)"])
     }
 }

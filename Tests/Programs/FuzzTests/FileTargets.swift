@@ -60,7 +60,12 @@ extension FuzzTarget {
                   tcpSocket: {port: 6379, send: "PING\\r\\n", expect: "+PONG"}
               - node: disk
                 livenessProbe: {exec: {command: [test, -w, /tmp]}, timeoutSeconds: 2}
+            """,
             """
+            - https://shop.test/health
+            - {node: db/main, url: 'tcp://db-1:5432', every: 5s, timeout: 2s, failure_threshold: 6}
+            - {url: 'https://api.test/', expect: UP, headers: {Accept: text/plain}, verify: false}
+            """,
         ]
     ) { text in _ = try ProbeFile(parsing: Array(text.utf8), named: "probes.yaml") }
 

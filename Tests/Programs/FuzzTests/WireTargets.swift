@@ -51,7 +51,11 @@ extension FuzzTarget {
     }
 
     private static let failureReason = FuzzTarget("failure-reason", maxSize: 1100) {
-        [FailureReason("status 503: \"wärm\"", of: try sampleAnnouncement().identity).frame]
+        let node = try sampleAnnouncement()
+        var ofProbe = FailureReason("status 503", of: node.identity, probing: "http://h:80/")
+        ofProbe.tally = ProbeTally(count: 30, failed: 20, stability: .unstable, lastError: "status 503")
+        ofProbe.provisional = ProvisionalHeartbeat(Heartbeat(key: node.key, sequence: 7, sent: 1), limit: 4)
+        return [FailureReason("status 503: \"wärm\"", of: node.identity).frame, ofProbe.frame]
     } parse: { bytes in
         let reason = try accepted(bytes.withUnsafeBytes { SideFrame(decoding: $0).flatMap(FailureReason.init) })
         try require(reason.text.utf8.count <= FailureReason.maxBytes, "a reason is short")

@@ -10,9 +10,16 @@ struct `The options of a prober` {
         #expect(
             try command.targets.read().plan.table == [
                 "NODE             PROBE          EVERY  TIMEOUT  FAILURES  STARTUP",
-                "probes/h:80      http://h:80/a  1s     1s       3         -",
-                "probes/h:80.tcp  tcp://h:80     1s     1s       3         -",
+                "probes/h:80      http://h:80/a  1s     10s      3         -",
+                "probes/h:80.tcp  tcp://h:80     1s     10s      3         -",
             ])
+    }
+
+    @Test func `keep one second with --fixed, and say that they verify no certificate`() throws {
+        let command = try ProbeCommand.parse(["--fixed", "https://h/"])
+        #expect(try command.targets.read().plan.targets.first?.probe.timeout == .seconds(1))
+        #expect(command.targets.warning?.contains("not verified") == true)
+        #expect(try ProbeCommand.parse(["http://h/"]).targets.warning == nil)
     }
 
     @Test(arguments: [

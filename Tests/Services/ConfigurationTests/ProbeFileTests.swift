@@ -81,8 +81,8 @@ struct `A file with probes` {
         ("livenessProbe: {exec: {command: []}}", "f:2: exec needs a command"),
         ("livenessProbe: {tcpSocket: {port: 1, send: x}}", "f:2: tcpSocket sends something, but expects no answer"),
         ("startupProbe: {tcpSocket: {port: 1}}", "f:2: a startupProbe needs a livenessProbe"),
-        ("{node: a/b, livenessProbe: {tcpSocket: {port: 1}}}", "f:2: invalid node name \"a/b\""),
-        ("{node: a}", "f:2: a target says not how to probe it"),
+        ("{group: g, node: a/b, livenessProbe: {tcpSocket: {port: 1}}}", "f:2: invalid node name \"a/b\""),
+        ("{node: a}", "f:2: a target does not say how to probe it"),
         ("{dns: a, srv: b}", "f:2: a target has only one of dns, srv"),
     ])
     func `says what is wrong, and where`(target: String, expected: String) {
@@ -91,7 +91,7 @@ struct `A file with probes` {
     }
 
     @Test func `must have something to probe, and each name once`() {
-        #expect(problems("targets: []") == ["f:1: there is nothing to probe: add targets with a livenessProbe"])
+        #expect(problems("targets: []") == ["f:1: there is nothing to probe: add a list of URLs"])
         let target = "  - {node: a, livenessProbe: {tcpSocket: {port: 1}}}\n"
         #expect(problems("targets:\n" + target + target).first?.contains("two targets are called probes/a") == true)
     }

@@ -19,6 +19,7 @@ import Testing
         let watch = Watch.trusting(node)
         let census = watch.census(at: watch.lastArrival + .milliseconds(100))
         let labelsByNode = Dictionary(uniqueKeysWithValues: census.nodes.compactMap(\.identity).map { ($0, labels) })
+        let probes = RecentProbes(ProbeTally(count: 4, failed: 1, stability: nil, lastError: "status 503"))
         var feed = FeedStatistics(levels: [
             .init(transitions: [.suspected: 5], suspicions: .init(mistakes: 2, closingMistakes: 1, outages: 4))
         ])
@@ -38,7 +39,8 @@ import Testing
             feed: feed,
             detector: .init(
                 status: status, census: census, pendingRequests: 0,
-                wallOffset: .seconds(1000), labels: labelsByNode), cluster: ClusterStatus(name: "c", detector: "d"),
+                wallOffset: .seconds(1000), labels: labelsByNode, probes: labelsByNode.mapValues { _ in probes }),
+            cluster: ClusterStatus(name: "c", detector: "d"),
             incidents: IncidentStatistics(
                 open: [rack], receivers: [.init(name: "ops", kind: "slack")]), alertScope: "site")
         return Metrics(process: Self.process, http: .init(), service: service)

@@ -97,6 +97,7 @@ struct QuorumTally: Sendable {
             }
             pass(notice)
         case .forgotten, .runFailed, .runSucceeded, .connectionClosed, .failureReported: pass(notice)
+        case .probeFailed, .probesUnstable, .probesSteady: pass(notice)
         case .paused, .resumed: if !isWatched(node) { pass(notice) }
         default: break
         }

@@ -91,6 +91,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var address: String?
     /// What the node's prober checks, such as a URL; nil unless the node is probed.
     public var target: String?
+    /// Nil unless the node is probed, by a prober of version 0.8 or later.
+    public var probes: RecentProbes?
     /// Nil unless the node is a job.
     public var job: JobAnswer?
     /// Sentences on the node's recurring stalls, and on how it differs from its announcement; nil if none was learned.
@@ -119,6 +121,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target, alert
+        case probes
         case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
@@ -246,6 +249,7 @@ extension ExplainAnswer {
     private var circumstances: [String] {
         [
             failure.map(Explanation.of(failure:)),
+            probes?.sentence,
             discarded.map { Explanation.discarded(Int($0.count), because: $0.reason) },
             node.restarts.flatMap { $0 == 0 ? nil : "Restarts since the node was first heard: \($0)." },
             disconnectedSeconds.map { "The node's connection closed \($0.formattedDuration) ago." },

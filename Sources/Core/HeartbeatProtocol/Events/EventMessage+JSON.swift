@@ -50,6 +50,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("sender_late_seconds", &senderLateSeconds)
         try fields.field("sequence", &place.sequence)
         try fields.field("silence_seconds", &silenceSeconds)
+        if target != nil || Fields.isReading { try fields.field("target", &target) }
         try fields.field("threshold", &threshold)
         try fields.field("to", &to)
     }

@@ -205,6 +205,11 @@ public struct TransitionMessage: Hashable, Sendable {
         get { reports.failure }
         set { reports.failure = newValue }
     }
+    /// What the prober of a suspected node checks, such as a URL; nil unless the node is probed.
+    public var target: String? {
+        get { reports.target }
+        set { reports.target = newValue }
+    }
     /// Whether the node is a job: it sends a ping for each run.
     package var isJob: Bool { reports.isJob ?? (threshold.origin == Origin.Source.job.rawValue) }
     /// Number of heartbeats of this incarnation that never arrived, according to their sequence numbers.
@@ -245,6 +250,7 @@ public struct TransitionMessage: Hashable, Sendable {
     /// What the node, its prober, or its connection has shown.
     struct Reports: Hashable, Sendable {
         var failure: String?
+        var target: String?
         /// Nil for other nodes, and in events before version 0.4.
         var isJob: Bool?
         var run: Run?
@@ -321,100 +327,5 @@ extension TransitionMessage {
 extension TransitionMessage.Discarded {
     package init(_ discarded: DiscardedHeartbeats) {
         (count, reason) = (discarded.count, discarded.outcome.name)
-    }
-}
-
-/// An event that is not a change of verdict. Its fields are written and read as those of `TransitionMessage`.
-public struct NoticeMessage: Hashable, Sendable {
-    /// What an event is about: something that happened, a hold on suspicions, or a change of policy.
-    public enum Kind: String, Hashable, Sendable { case notice, hold, tune }
-    /// What the event is about.
-    public var kind = Kind.notice
-    /// Where the event stands in the log.
-    public var place = EventPosition.unknown
-    /// What happened, such as `restarted` or `detector-paused`. See the reference of events.
-    public var code = ""
-    /// The group and node concerned. Each is nil if the event concerns none; both are nil while the node's name is
-    /// unknown.
-    public var group: String?
-    /// The name of the node concerned, within its group.
-    public var node: String?
-    /// The labels of that node.
-    public var labels: [String: String] = [:]
-    /// The node's key in hexadecimal, if a node is concerned.
-    public var key: String?
-    /// Of a mass silence: the name of the group, or `all`.
-    public var scope: String?
-    /// Of `limit-reached`: the configuration key.
-    public var limit: String?
-    /// The key that acted or was refused: the comment of its line in a role file, and its fingerprint.
-    public var by: String?
-    /// Of `incident-opened`, `incident-changed`, and `incident-closed`: the incident.
-    public var incident: Incident?
-    /// Of `paused`: why the node is paused, and by whom. Of `run-failed`: why the run failed. Nil if no reason was given.
-    public var reason: String?
-    /// Of `run-failed`: what the run has printed, unless the reason says all of that.
-    package var output: String?
-    /// Further figures by name, such as `silence_seconds`.
-    public var numbers: [String: Double] = [:]
-    /// The event in sentences, for people.
-    public var explanation = ""
-
-    package var topic: FeedTopic { FeedTopic(level: nil, group: group, node: node) }
-}
-
-extension NoticeMessage {
-    /// - Parameter levels: Levels of the detector that emitted the notice.
-    package init(_ notice: Notice, levels: [Level], at place: EventPosition) {
-        kind = .notice
-        self.place = place
-        code = notice.code.rawValue
-        group = notice.node?.group
-        if !notice.code.concernsGroup {
-            node = notice.node?.name
-            key = notice.key.description
-            numbers = ["incarnation": Double(notice.incarnation)]
-        }
-        if let shortfall = notice.shortfall {
-            numbers["mistakes_per_heartbeat"] = shortfall.mistakesPerHeartbeat
-            numbers["possible_within_seconds"] = shortfall.possibleWithin?.seconds
-            numbers = FormerName.Document.notice.addingFormerKeys(to: numbers, in: "numbers")
-        }
-        if let restart = notice.restart {
-            meaning = .restarted(
-                NoticeMeaning.Restart(
-                    from: restart.oldIncarnation, to: notice.incarnation, life: restart.life,
-                    heldSeconds: restart.held?.seconds))
-            numbers["silence_seconds"] = restart.silence.seconds
-        }
-        if let grace = notice.grace { meaning = .connectionClosed(graceSeconds: grace.seconds) }
-        if let shared = notice.sharedName {
-            numbers["senders"] = Double(shared.senders)
-            numbers["discarded_share"] = shared.discardedShare
-        }
-        if case .intervalChanged(let former, let interval) = notice.finding {
-            numbers["old_interval_seconds"] = former.seconds
-            numbers["new_interval_seconds"] = interval.seconds
-        }
-        if let silence = notice.silence { numbers["silence_seconds"] = silence.seconds }
-        if let pause = notice.pause { numbers["seconds"] = max(0, (pause.until - notice.at).nanoseconds.seconds) }
-        if notice.code == .paused, notice.pause?.reason.isEmpty == false { reason = notice.pause?.reason }
-        explanation = Explanation.of(notice, level: notice.level.map { levels[$0].name })
-    }
-
-    package init(_ hold: HoldChange, at place: EventPosition) {
-        kind = hold.phase == .omitted ? .notice : .hold
-        self.place = place
-        meaning = .hold(hold.phase)
-        if hold.phase == .omitted { scope = hold.group ?? "all" }
-        group = hold.group
-        numbers = [
-            "nodes": Double(hold.nodes), "overdue": Double(hold.overdue), "heard": Double(hold.heard),
-            "seconds": (hold.at - hold.began).nanoseconds.seconds,
-            "silence_seconds": (hold.at - hold.silentSince).nanoseconds.seconds,
-        ]
-        if hold.closed > 0 { numbers["closed"] = Double(hold.closed) }
-        if hold.restarted > 0 { numbers["restarted"] = Double(hold.restarted) }
-        explanation = Explanation.of(hold)
     }
 }

@@ -18,6 +18,11 @@ package struct NodeNotice: Hashable, Sendable {
         case connectionClosed(graceSeconds: Double)
         /// The detector's notice `failure-reported`, which a cluster passes on.
         case failureReported(reason: String?)
+        /// A probe of a suspected node has failed, and its alert needs the reason or waits for that result.
+        case probeFailed(reason: String)
+        /// Most of a node's probes fail. That holds for this time, unless it is said again.
+        case probesUnstable(reason: String, seconds: Double)
+        case probesSteady
         /// A ping had options that the detector cannot use. The text says why.
         case invalidJobOptions(String)
     }
@@ -67,6 +72,17 @@ extension NoticeMessage {
             meaning = .failureReported
             explanation = Explanation.ofLateFailure
             if let reason { quote(failure: reason) }
+        case .probeFailed(let reason):
+            meaning = .probeFailed
+            explanation = "A further probe of the suspected node has failed."
+            quote(failure: reason)
+        case .probesUnstable(let reason, let seconds):
+            meaning = .probesUnstable(seconds: seconds)
+            self.reason = reason
+            explanation = "The node counts as unstable. Recent results: \(reason)."
+        case .probesSteady:
+            meaning = .probesSteady
+            explanation = "The node is stable again: few of its probes fail."
         case .invalidJobOptions(let problem):
             code = "invalid-job-options"
             explanation = "A ping of the job counts without its invalid options: \(problem)."
@@ -106,6 +122,9 @@ extension NodeNotice {
         case .runSucceeded: change = .runSucceeded
         case .connectionClosed(let grace): change = .connectionClosed(graceSeconds: grace)
         case .failureReported: change = .failureReported(reason: notice.reason)
+        case .probeFailed: change = .probeFailed(reason: notice.reason ?? "")
+        case .probesUnstable(let seconds): change = .probesUnstable(reason: notice.reason ?? "", seconds: seconds)
+        case .probesSteady: change = .probesSteady
         case .runFailed:
             guard let reason = notice.reason else { return nil }
             change = .runFailed(reason: reason, output: notice.output)

@@ -37,6 +37,11 @@ package enum NoticeMeaning: Hashable, Sendable {
     case connectionClosed(graceSeconds: Double)
     /// The failure of a suspected node was reported.
     case failureReported
+    /// A probe of a suspected node has failed.
+    case probeFailed
+    /// Most of a node's probes fail. That holds for this time, unless it is said again.
+    case probesUnstable(seconds: Double)
+    case probesSteady
 
     // About the detector.
     case hold(HoldChange.Phase)
@@ -83,6 +88,9 @@ extension NoticeMeaning {
         case "run-succeeded": self = .runSucceeded
         case "connection-closed": self = .connectionClosed(graceSeconds: numbers["grace_seconds"] ?? 0)
         case "failure-reported": self = .failureReported
+        case "probe-failed": self = .probeFailed
+        case "probes-unstable": self = .probesUnstable(seconds: seconds)
+        case "probes-steady": self = .probesSteady
         case "detector-started": self = .detectorStarted(awaySeconds: numbers["away_seconds"])
         case "detector-stopped": self = .detectorStopped
         case "detector-paused": self = .detectorPaused(seconds: seconds, count: whole("count"))
@@ -125,6 +133,9 @@ extension NoticeMeaning {
         case .runSucceeded: ("run-succeeded", [:])
         case .connectionClosed(let grace): ("connection-closed", ["grace_seconds": grace])
         case .failureReported: ("failure-reported", [:])
+        case .probeFailed: ("probe-failed", [:])
+        case .probesUnstable(let seconds): ("probes-unstable", ["seconds": seconds])
+        case .probesSteady: ("probes-steady", [:])
         case .hold(let phase): (phase.rawValue, [:])
         case .detectorStarted(let seconds): ("detector-started", ["away_seconds": seconds])
         case .detectorStopped: ("detector-stopped", [:])
@@ -165,6 +176,7 @@ extension NoticeMeaning {
     package var amendsVerdicts: Bool {
         switch self {
         case .relabelled, .forgotten, .runFailed, .runSucceeded, .connectionClosed, .failureReported: true
+        case .probeFailed, .probesUnstable, .probesSteady: true
         default: false
         }
     }

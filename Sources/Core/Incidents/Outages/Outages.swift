@@ -10,6 +10,7 @@ import PhiTuning
 /// The rules:
 ///
 /// 1. A suspected node waits for `incidents.after`. Most false suspicions end in that time, and the node's neighbours fail too.
+///    A probed node also waits for its next result.
 /// 2. Then the node joins an open outage that explains it: that of its parent, or of one of its domains. An outage
 ///    explains no node that has outlived it, so that an old incident cannot hide a new failure.
 /// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
@@ -172,7 +173,9 @@ struct Outages: Sendable {
             setDue(slot, min(end, due))
         }
         while let slot = dueTimers.popDue(at: now) { due.append(slot) }
-        if !due.isEmpty, now >= nextSearch { placeDueNodes(in: fleet, at: moment) }
+        if !due.isEmpty, now >= nextSearch {
+            placeDueNodes(dequeueDueNodes(in: &fleet, at: now), in: fleet, at: moment)
+        }
         while let cause = repairTimers.popDue(at: now) { releaseStragglers(of: cause, in: fleet, at: now) }
         return exchange(&newMembers, with: [])
     }
@@ -190,9 +193,17 @@ struct Outages: Sendable {
 
     // MARK: Finding causes
 
-    private mutating func placeDueNodes(in fleet: Fleet, at moment: Moment) {
+    private mutating func dequeueDueNodes(in fleet: inout Fleet, at now: Instant) -> [Slot] {
+        exchange(&due, with: []).filter { slot in
+            guard !contains(slot), let suspicion = recent[slot], suspicion.due <= now else { return false }
+            let end = fleet.probeWaits.wait(for: slot, dueAt: suspicion.lastDue(at: now), at: now)
+            if let end { dueTimers[slot] = end }
+            return end == nil
+        }
+    }
+
+    private mutating func placeDueNodes(_ dueNodes: [Slot], in fleet: Fleet, at moment: Moment) {
         let now = moment.now
-        let dueNodes = exchange(&due, with: []).filter { !contains($0) && recent[$0].map { $0.due <= now } == true }
         guard !dueNodes.isEmpty else { return }
         recent = recent.filter { !contains($0.key) || now < $0.value.due + $0.value.together }
         if recent.count > 256 { nextSearch = now + .microseconds(20 * recent.count) }
@@ -207,6 +218,7 @@ struct Outages: Sendable {
         }
         let postponed = openDomains(for: roots(of: waiting, in: fleet), besides: failing, in: fleet, at: now)
         let stalling = endsOfStalls(of: waiting.filter { !postponed.contains($0) }, in: fleet, at: moment)
+        for (slot, end) in stalling { recent[slot]?.stallEnd = end }
         let overdue = roots(of: waiting.filter { stalling[$0] == nil }, in: fleet)
         place(overdue.map(\.root).filter { !postponed.contains($0) }, in: fleet, at: now)
         for slot in waiting where !contains(slot) { dueTimers[slot] = stalling[slot] ?? now + Self.retryInterval }

@@ -13,6 +13,11 @@ struct RecentSuspicion: Sendable {
     var due: Instant
     /// For how long after `due` it can become part of a wider outage.
     let together: Duration
+    /// When its silence will be too long for a stall, as last computed.
+    var stallEnd: Instant?
+
+    /// When its alert last fell due: after its wait, and once more after a stall.
+    func lastDue(at now: Instant) -> Instant { stallEnd.flatMap { $0 <= now ? max($0, due) : nil } ?? due }
 
     /// Until when the node's silence may be a stall; nil if it may not, or no longer.
     func endOfStall(_ node: NodeIdentity, _ silences: Silences, _ waits: AlertWaits, at moment: Moment) -> Instant? {

@@ -40,6 +40,10 @@ package struct AlertForecast: Hashable, Sendable {
         outlook.secondsLeft = suspectedFor.map { max(0, outlook.waitSeconds - $0) }
         outlook.lastStall = wait.reason == .stalls ? stalls.times[node.group] : nil
         outlook.explanation = Self.time(of: outlook, timeout: timeout) + " " + Self.reason(for: wait, outlook, at: now)
+        if answer.target != nil {
+            let limit = IncidentTiming.nextProbe.nanoseconds.seconds.formattedDuration
+            outlook.explanation += " The alert also waits for the result of the next probe, for at most \(limit)."
+        }
         return outlook
     }
 

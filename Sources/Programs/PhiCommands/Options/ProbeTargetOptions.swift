@@ -46,7 +46,7 @@ struct ProbeTargetOptions: ParsableArguments {
             throw ValidationError("--group cannot be combined with --file: write the group into the file")
         }
         guard !urls.isEmpty || every == nil else {
-            throw ValidationError("--every needs URLs: write 'periodSeconds' into the file")
+            throw ValidationError("--every needs URLs: write 'every' or 'periodSeconds' into the file")
         }
         _ = try Parsing.explained { try targetsOfURLs }
     }
@@ -67,12 +67,18 @@ struct ProbeTargetOptions: ParsableArguments {
         return targets
     }
 
+    /// What users of these options may not expect; nil if there is nothing.
+    var warning: String? {
+        guard urls.contains(where: { $0.lowercased().hasPrefix("https://") }) else { return nil }
+        return "certificates of these URLs are not verified: to verify them, list the URLs in a file, and use --file"
+    }
+
     private var targetsOfURLs: [ProbeTarget] {
         get throws {
             try urls.map { url in
                 var target = try ProbeTarget(url: url, group: group ?? "probes")
                 target.probe.period = every ?? .seconds(1)
-                target.probe.timeout = min(.seconds(1), target.probe.period)
+                if fixed { target.probe.timeout = min(.seconds(1), target.probe.period) }
                 return target
             }
         }
@@ -83,6 +89,17 @@ extension ProbeFile {
     /// Reads a file with targets.
     static func read(_ path: String) throws -> ProbeFile {
         try ProbeFile(parsing: InputFile.contents(ofFile: path.expandingHome, upTo: maxSize), named: path)
+    }
+}
+
+extension ServiceConfiguration {
+    /// The targets that the detector probes. A file is read anew.
+    func readProbes() throws -> ProbeFile {
+        switch probe {
+        case nil: ProbeFile()
+        case .file(let path): try ProbeFile.read(path)
+        case .list(let list): list
+        }
     }
 }
 

@@ -14,7 +14,7 @@ struct ServiceOptions: ParsableArguments {
     @OptionGroup var documents: DocumentOptions
     @Option(help: .declared("--heartbeats", value: "endpoint")) var heartbeats: [String] = []
     @Option(help: .declared("--connect", value: "endpoint")) var connect: [String] = []
-    @Option(help: .declared("--probe", value: "file")) var probe: String?
+    @Option(help: .declared("--probe", value: "url|file")) var probe: [String] = []
     @Option(help: .declared("--shard")) var shard: String?
     @Option(help: .declared("--events", value: "endpoint")) var events: [String] = []
     @Option(help: .declared("--control", value: "endpoint")) var control: [String] = []

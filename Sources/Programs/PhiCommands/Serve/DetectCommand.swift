@@ -29,6 +29,7 @@ struct DetectCommand: AsyncParsableCommand {
             Examples:
             phi detect --state state --notify ntfy=https://ntfy.sh/TOPIC
             phi detect --state state --config phi.yaml
+            phi detect --probe https://shop.example.org/health --probe tcp://db-1:5432
             phi detect --level suspect=threshold=4 --level evict=threshold=auto
             """)
 
@@ -70,31 +71,35 @@ struct DetectCommand: AsyncParsableCommand {
             return try configuration.notify.sendTests(
                 from: configuration.externalURL.origin(scope: scope, servingAt: configuration.http?.description))
         }
-        let targets = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
+        let targets = try InvalidConfiguration.reported { try effective.configuration.readProbes() }
         if checkConfig {
-            for warning in effective.warnings + (targets?.warnings ?? []) { Console.note("phi: \(warning)") }
+            for warning in effective.warnings + targets.warnings { Console.note("phi: \(warning)") }
             for line in effective.yaml { Console.print(line) }
             let configuration = effective.configuration
             for sentence in configuration.timeoutForecast + configuration.timeoutTable {
                 Console.print("# \(sentence)")
             }
+            try targets.plan.checkLabels()
             try checkSecurity(of: configuration)
             try checkFolders(of: configuration)
             return
         }
         var process = try await DetectorProcess(effective, from: read, label: "phi.detect")
-        process.onReady = { [logger = process.logger] in
+        let logger = process.logger
+        let prober = try LocalProber(
+            targets.plan(warning: logger), keptIn: effective.configuration.state, logger: logger)
+        process.onReady = {
+            prober.save(targets.plan)
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
         }
-        let probes = try targets.map { try Prober.local($0, logger: process.logger) }
-        if let prober = probes?.prober, let path = effective.configuration.probe {
-            process.onReload = { [logger = process.logger] in
-                try prober.change(to: ProbeFile.read(path), logger: logger)
-            }
+        process.onReload = { configuration in
+            let plan = try configuration.readProbes().plan(warning: logger)
+            try prober.follow(plan)
+            prober.save(plan)
         }
         // What the prober says after the detector has ended is not heard.
-        try await process.run(with: probes?.source, endingLast: probes?.prober)
+        try await process.run(with: prober.source, endingLast: prober)
     }
 
     /// Fails if a key or a role file cannot be used.

@@ -20,7 +20,7 @@ struct DetectorProcess {
     let access: AccessControl
     var onReady: @Sendable () -> Void = {}
     /// Reads and applies the files that the detector does not use itself. If it throws, the reload is refused.
-    var onReload: @Sendable () throws -> Void = {}
+    var onReload: @Sendable (ServiceConfiguration) throws -> Void = { _ in }
     private let files: FilesOfStart
     private let read: @Sendable () throws -> EffectiveConfiguration
     private let effective: EffectiveConfiguration
@@ -69,7 +69,7 @@ struct DetectorProcess {
         let reloads = ReloadOnHangUp(
             hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger
         ) { [onReload, access, start = configuration] in
-            try onReload()
+            try onReload($0.configuration)
             service.reload($0)
             var reloaded = start
             reloaded.externalURL = $0.configuration.externalURL

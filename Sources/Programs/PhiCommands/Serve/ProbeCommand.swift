@@ -17,11 +17,11 @@ struct ProbeCommand: AsyncParsableCommand {
         abstract: "Send heartbeats for targets that answer probes: HTTP, TCP, gRPC, or a program.",
         discussion: """
             Each successful probe is a heartbeat, so 'phi detect' watches servers that know nothing of Phi. Name targets as URLs, \
-            or in a file whose probes are written as in Kubernetes. With --manifest, the probes of a pod are used as they are. \
+            or in a file that lists URLs or probes as in Kubernetes. With --manifest, the probes of a pod are used as they are. \
             SIGHUP makes the command read the file or the manifest again.
 
-            By default, the detector decides from the heartbeats when a target is suspected. With --fixed, it is suspected \
-            after 'failureThreshold' failures in a row, as by kubelet. docs/reference/probes.md compares both.
+            A target is suspected after three errors in a row. If it stops answering, the detector judges its silence, and the probe \
+            of a URL waits 10s. With --fixed, it waits 1s, and a timeout counts as an error. docs/reference/probes.md has the rule.
 
             Examples:
             phi probe http://10.0.0.5:8080/healthz tcp://10.0.0.6:5432 --every 1s
@@ -46,8 +46,9 @@ struct ProbeCommand: AsyncParsableCommand {
 
     func run() async throws {
         let file = try InvalidConfiguration.reported(targets.read)
+        let warnings = file.warnings + [targets.warning].compactMap(\.self)
         if check {
-            for warning in file.warnings { Console.note("phi: \(warning)") }
+            for warning in warnings { Console.note("phi: \(warning)") }
             for line in file.plan.table { Console.print(line) }
             return
         }
@@ -55,7 +56,7 @@ struct ProbeCommand: AsyncParsableCommand {
         configuration.connect = try keys.endpoints(of: .heartbeats, given: to)
         raiseOpenFileLimit()
         let logger = log.logger(label: "phi.probe")
-        for warning in file.warnings { logger.warning("\(warning)") }
+        for warning in warnings { logger.warning("\(warning)") }
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let prober = try Prober(configuration, logger: logger)
         let reloads = ProbeReloads(hangUps: hangUps, targets: targets, prober: prober, logger: logger)
@@ -86,7 +87,7 @@ private struct ProbeReloads: Service {
                 continue
             }
             do {
-                try prober.change(to: targets.read(), logger: logger)
+                try prober.change(to: targets.read().plan(warning: logger))
                 ServiceManager.reportReload(isAccepted: true)
             } catch {
                 for line in (error as? InvalidConfiguration)?.lines ?? ["\(error)"] { logger.error("\(line)") }
@@ -97,19 +98,10 @@ private struct ProbeReloads: Service {
     }
 }
 
-extension Prober {
-    func change(to file: ProbeFile, logger: Logger) throws {
-        for warning in file.warnings { logger.warning("\(warning)") }
-        try change(to: file.plan)
-    }
-
-    /// A prober in the process of a detector, and what connects both.
-    static func local(_ file: ProbeFile, logger: Logger) throws -> (prober: Prober, source: LocalSource) {
-        for warning in file.warnings { logger.warning("\(warning)") }
-        var configuration = Configuration(file.plan)
-        configuration.bind = ["inproc://probes"]
-        let context = try Context()
-        let prober = try Prober(configuration, in: context, logger: logger)
-        return (prober, LocalSource(context: context, endpoint: "inproc://probes", progress: prober.progress))
+extension ProbeFile {
+    /// Logs the warnings, and returns the plan.
+    func plan(warning logger: Logger) -> ProbePlan {
+        for warning in warnings { logger.warning("\(warning)") }
+        return plan
     }
 }

@@ -61,13 +61,14 @@ extension NodeNotice {
         case .relabelled: self
         case .runFailed(let reason, _): NodeNotice(.runFailed(reason: reason), node)
         case .connectionClosed: NodeNotice(.connectionClosed(graceSeconds: 0), node)
+        case .probesUnstable: NodeNotice(.probesUnstable(reason: "", seconds: 0), node)
         default: NodeNotice(change, node)
         }
     }
 
     fileprivate var confirmsSuspicion: Bool {
         switch change {
-        case .connectionClosed, .failureReported: true
+        case .connectionClosed, .failureReported, .probeFailed: true
         default: false
         }
     }

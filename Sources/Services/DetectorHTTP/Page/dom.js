@@ -53,8 +53,9 @@ export function withQuery(path, parameters = {}) {
 }
 
 const codePoint = (character) => `U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
-// Invisible characters, blanks other than the usual one, and usual blanks at an end or after another.
-const DECEPTIVE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\P{Z} ]|(?<=^|[/ ]) | (?=$|\/))/u;
+// Invisible characters, blanks other than the usual one, and usual blanks at an end of a name or after another blank.
+// A slash ends the group in a name. In a URL it ends nothing.
+const DECEPTIVE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\P{Z} ]|(?<=^| |(?<!:\/\/\S*)\/) | (?=$|\/))/u;
 
 /** A policy has no blanks. A line may end after its commas, and so need not end within a word. */
 const breakable = (text) => text.split(/(?<=,)(?=[a-z])/).flatMap((part, index) => (index ? [element('wbr'), part] : part));

@@ -48,7 +48,7 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere, address, target, alert }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
@@ -58,6 +58,8 @@ function facts({ node, levels: [first], job: runs, elsewhere, address, target, a
   const ofTarget = [
     `Phi probes ${target}${every}${address ? `, from ${address}` : ''}.`,
     node.silence_seconds == null ? 'No probe has succeeded yet.' : `It was last up ${ago}.`,
+    probes?.failed > 0 && `${probes.failed} of its last ${probes.count} probes failed (${Math.round(100 * probes.failed / probes.count)}%).`,
+    probes?.last_error && !failure && `The last error was: ${probes.last_error}.`,
   ];
   const ofSender = [
     node.silence_seconds == null ? 'It was never heard.' : `Last heard ${ago}${address ? `, from ${address}` : ''}.`,

@@ -864,6 +864,10 @@ components:
         curve: {type: array, items: {type: object, properties: {silence_seconds: {type: number}, phi: {type: number}}}}
         address: {type: string, description: 'From where the node, its relay, or its prober was last heard'}
         target: {type: string, description: What its prober checks}
+        probes:
+          type: object
+          description: How the recent probes of the node have ended
+          properties: {count: {type: integer}, failed: {type: integer}, last_error: {type: string}}
         elsewhere: {type: boolean, description: The detector knows the node only from its cluster}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
@@ -972,6 +976,7 @@ components:
         to: {$ref: "#/components/schemas/Verdict"}
         cause: {type: [string, "null"]}
         failure: {type: string, description: Why the last probe or run failed}
+        target: {type: string, description: What the prober of a suspected node checks}
         job: {type: boolean, description: Present if the node sends pings}
         run: {type: object, description: The due time and the last success of a job}
         code: {type: string}

@@ -13,6 +13,7 @@ struct EventLanes {
         /// Of its node.
         var labels: [String: String]
         var failure: String?
+        var target: String?
         /// From instants to civil time, in nanoseconds.
         var wallOffset: Int64
         /// When the detector passed it on.
@@ -160,7 +161,7 @@ struct EventLanes {
         return .event(
             PendingEvent(
                 event: event, labels: node.map { batch.labels[$0] } ?? [:],
-                failure: node.flatMap { batch.failures[$0] },
+                failure: node.flatMap { batch.failures[$0] }, target: node.flatMap { batch.targets[$0] },
                 wallOffset: batch.wallOffset, decided: batch.decided))
     }
 
@@ -179,13 +180,14 @@ extension EventLanes.PendingEvent {
             log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset)))
         }
         if event.subject != nil { message.labels = labels }
-        guard let failure else { return message }
+        guard failure != nil || target != nil else { return message }
         switch message {
         case .transition(var change) where change.to == .suspected:
-            change.quote(failure: failure)
+            change.target = target
+            if let failure { change.quote(failure: failure) }
             return .transition(change)
         case .notice(var notice) where notice.meaning == .failureReported:
-            notice.quote(failure: failure)
+            if let failure { notice.quote(failure: failure) }
             return .notice(notice)
         default: return message
         }

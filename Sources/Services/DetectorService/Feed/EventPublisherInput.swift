@@ -11,6 +11,8 @@ struct DetectorEvents: Sendable {
     var labels = NodeLabels()
     /// Why the last probes of suspected nodes failed.
     var failures: [NodeIdentity: String] = [:]
+    /// What the probers of suspected nodes check.
+    var targets: [NodeIdentity: String] = [:]
     /// Offset from instants to civil time, in nanoseconds.
     var wallOffset: Int64
     /// The present instant of the detector loop.

@@ -4,11 +4,9 @@ import PhiHeartbeatProtocol
 /// Why the last probes or runs of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
 struct FailureReasons: Sendable {
     private var reasons: [NodeIdentity: (reason: FailureReason, arrival: Instant)] = [:]
-    /// What the probers of nodes check.
-    private(set) var targets: [NodeIdentity: String] = [:]
 
     /// The reason of a node's first report comes before the node. So many are kept beyond the number of nodes.
-    private static let maxUnknown = 1000
+    static let maxUnknown = 1000
     /// How long before a report its reason may have arrived.
     private static let lead = Duration.seconds(1)
 
@@ -17,8 +15,6 @@ struct FailureReasons: Sendable {
     mutating func note(_ reason: FailureReason, at now: Instant, nodeCount: Int, isKnown: (NodeIdentity) -> Bool) {
         // In proportion, so that a flood of unknown names costs a constant time for each.
         if reasons.count >= 2 * nodeCount + Self.maxUnknown { reasons = reasons.filter { isKnown($0.key) } }
-        if targets.count >= 2 * nodeCount + Self.maxUnknown { targets = targets.filter { isKnown($0.key) } }
-        if let target = reason.target { targets[reason.node] = target }
         if !reason.onlyNamesTarget { reasons[reason.node] = (reason, now) }
     }
 

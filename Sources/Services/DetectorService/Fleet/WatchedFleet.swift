@@ -17,6 +17,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     var minTrusted: [String: Int] = [:]
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
+    var probes = ProbeRecords()
     /// From where the nodes were last heard.
     private(set) var addresses: [NodeKey: String] = [:]
     private var expected = ExpectedNodes()
@@ -191,6 +192,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         failures.note(reason, at: now, nodeCount: recorded.detector.nodeCount) {
             recorded.detector.knows(NodeKey(of: $0))
         }
+        note(probe: reason, at: now)
     }
 
     /// The events since the last call; nil if there are none.
@@ -209,8 +211,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
         var texts = failures.texts(for: events)
         addFailuresOfJobs(in: events, to: &texts, at: now)
+        let targets = noteSuspicions(in: events, quoting: texts)
         let batch = DetectorEvents(
-            events: events, labels: labels.of(events), failures: texts, wallOffset: wallOffset,
+            events: events, labels: labels.of(events), failures: texts, targets: targets, wallOffset: wallOffset,
             decided: now)
         for case .transition(let transition) in events where transition.to == .forgotten {
             forgetLabels(ifUnknown: transition.node)

@@ -100,6 +100,8 @@ struct DetectorIncidentHost: IncidentHost {
 
     func note(_ forecast: AlertForecast) { links.downNodes.forecast.withLock { $0 = forecast } }
 
+    func request(_ probes: AwaitedProbes) { links.requests.put(.awaitedProbes(probes)) }
+
     func warn(_ sentence: String) { links.logger.warning("\(sentence)") }
 }
 

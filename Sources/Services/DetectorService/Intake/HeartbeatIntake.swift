@@ -224,6 +224,10 @@ struct HeartbeatIntake: ~Copyable {
         case .reason:
             if let piece = frame.node.labels["output"] { pings.note(output: piece, of: frame.node.key) }
             guard let reason = FailureReason(frame) else { break }
+            if let heartbeat = fleet.acceptProvisionalHeartbeat(in: reason, at: links.now) {
+                present.append(heartbeat)
+                if newNodes.isChecking { sources.append(source(at: index)) }
+            }
             // The batch gets a later time, and a reason counts only if it is no older than its node's last heartbeat.
             if present.heartbeats.contains(where: { $0.key == frame.node.key }) {
                 present.append(reason)

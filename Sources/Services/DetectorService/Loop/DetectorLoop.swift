@@ -253,6 +253,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 publish()
             case .reset: intake.requestReset()
             case .commonCause(let keys): fleet.apply(.commonCause(keys, at: links.now))
+            case .awaitedProbes(let probes): fleet.note(probes, at: links.now)
             }
         }
     }

@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiIncidents
 
 /// A message to the detector loop.
 enum DetectorLoopInput: Sendable {
@@ -22,6 +23,7 @@ enum DetectorLoopInput: Sendable {
     case reset
     /// An incident says that these nodes are down together with their domain or their parent.
     case commonCause([NodeKey])
+    case awaitedProbes(AwaitedProbes)
 }
 
 extension DetectorLoopInput {

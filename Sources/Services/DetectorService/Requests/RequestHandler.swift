@@ -175,7 +175,7 @@ struct RequestHandler {
         pending.deliver(
             .init(
                 status: status(fleet, intake), census: pending.census, pendingRequests: requestCount,
-                wallOffset: fleet.wallOffset, labels: pending.labels))
+                wallOffset: fleet.wallOffset, labels: pending.labels, probes: pending.probes))
     }
 
     // MARK: Queries

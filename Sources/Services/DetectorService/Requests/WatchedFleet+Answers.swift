@@ -20,11 +20,10 @@ extension WatchedFleet {
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
         answer.curve = curve(of: status)
         answer.failure = failure(of: status)
-        // A prober has no incarnation, and a job no lasting connection.
-        if status.job == nil {
-            answer.address = addresses[status.key]
-            answer.target = status.incarnation == 0 ? status.identity.flatMap { failures.targets[$0] } : nil
-        }
+        // A job has no lasting connection.
+        if status.job == nil { answer.address = addresses[status.key] }
+        answer.target = target(of: status)
+        answer.probes = recentProbes(of: status)
         answer.job = status.job.map(JobAnswer.init)
         if let group = status.identity?.group {
             answer.job?.remark(on: detector.configuration.rules[group].recovery, minTrusted: minTrusted[group])

@@ -40,19 +40,7 @@ extension ConfigurationKey {
                     example: "tcp://node-1:7710")
             ],
             meaning: "Endpoints to connect to. Nodes bind them with `phi beat --bind`.", default: "none"),
-        .init(
-            "probe", .input(\.probe, expected: "a file or none"),
-            options: [
-                .text(
-                    "--probe",
-                    help:
-                        "File with targets that the detector probes, because they send no heartbeats (see 'phi probe').",
-                    example: "none")
-            ],
-            meaning: """
-                File with targets that the detector probes by HTTP, gRPC, TCP, or a program, because they send no \
-                heartbeats, or `none`. [Probes](probes.md) describes the file. A reload reads the same file again.
-                """),
+        ProbeSource.key,
         .init(
             "shard",
             .text(

@@ -7,6 +7,8 @@ package struct ConfigurationOption: Sendable {
         case text
         /// Repeatable; each value is an item of the key's list.
         case list
+        /// A list if a value is a URL, and otherwise the value of the key.
+        case fileOrURLs
         /// Repeatable; `GROUP/ITEM` is an item of a list in that group's settings.
         case itemOfGroup(key: String)
         /// The same for names, of which a value may have several: `edge/a,b,core/c`.
@@ -33,6 +35,9 @@ package struct ConfigurationOption: Sendable {
     static func list(_ name: String, _ values: String? = nil, help: String, example: String) -> Self {
         .init(name, values, .list, help: help, example: example)
     }
+    static func fileOrURLs(_ name: String, help: String, example: String) -> Self {
+        .init(name, nil, .fileOrURLs, help: help, example: example)
+    }
     static func itemOfGroup(_ name: String, _ values: String, key: String, help: String, example: String) -> Self {
         .init(name, values, .itemOfGroup(key: key), help: help, example: example)
     }
@@ -53,7 +58,8 @@ package struct ConfigurationOption: Sendable {
     package func settings(_ values: [String]) throws(OptionWithoutGroup) -> [OptionSetting] {
         let path = path.split(separator: ".").map(String.init)
         switch shape {
-        case .text: return values.map { OptionSetting(name, path, text: $0) }
+        case .fileOrURLs where values.contains { $0.contains("://") }: return [OptionSetting(name, path, list: values)]
+        case .text, .fileOrURLs: return values.map { OptionSetting(name, path, text: $0) }
         case .list: return values.isEmpty ? [] : [OptionSetting(name, path, list: values)]
         case .itemOfGroup(let key), .namesOfGroup(let key):
             let takesNames = if case .namesOfGroup = shape { true } else { false }

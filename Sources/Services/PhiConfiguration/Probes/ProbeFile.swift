@@ -3,7 +3,7 @@ import PhiPlainText
 import PhiProbes
 
 /// What a prober does, as people write it: a list of targets, a manifest of Kubernetes, or URLs.
-package struct ProbeFile: Sendable {
+package struct ProbeFile: Hashable, Sendable {
     package var plan = ProbePlan()
     /// What is skipped or renamed, one sentence each.
     package private(set) var warnings: [String] = []
@@ -11,19 +11,21 @@ package struct ProbeFile: Sendable {
     /// Maximum size of a file in bytes.
     package static let maxSize = 10_000_000
 
-    /// Reads a file with the keys `targets`, `name_servers`, and `fixed`.
+    package init(_ plan: ProbePlan = ProbePlan(), warnings: [String] = []) {
+        self.plan = plan
+        self.warnings = warnings
+    }
+
+    /// Reads a list of targets, or a file with the keys `targets`, `name_servers`, and `fixed`.
     /// - Parameter name: The file's name in messages.
     /// - Throws: All mistakes.
     package init(parsing contents: [UInt8], named name: String) throws(InvalidConfiguration) {
         var reader = TargetReader()
         for root in try Self.documents(in: contents, as: .probes, named: name) { reader.read(root) }
-        guard reader.problems.isEmpty else { throw InvalidConfiguration(reader.problems) }
-        guard !reader.plan.targets.isEmpty || !reader.plan.discoveries.isEmpty else {
-            throw InvalidConfiguration([
-                .init(.line(1, of: name), "there is nothing to probe: add targets with a livenessProbe")
-            ])
+        self = try reader.finish()
+        guard !plan.isEmpty else {
+            throw InvalidConfiguration([.init(.line(1, of: name), "there is nothing to probe: add a list of URLs")])
         }
-        (plan, warnings) = (reader.plan, reader.warnings.map(\.description))
     }
 
     /// Reads the probes of all containers in a manifest. A probe that cannot be used gives a warning.
@@ -44,9 +46,12 @@ package struct ProbeFile: Sendable {
         (plan.targets, warnings) = (reader.targets, reader.warnings.map(\.description))
     }
 
+    package init(ofURLs targets: [ProbeTarget]) { add(urls: targets) }
+
     /// Gives each target of a URL its own name: the path tells those with one host and port apart.
-    package init(ofURLs targets: [ProbeTarget]) {
+    mutating func add(urls targets: [ProbeTarget]) {
         var names = TargetNames()
+        for named in plan.targets { names.reserve(named.identity.name, in: named.identity.group) }
         var known: Set<ProbeTarget> = []
         for var target in targets {
             let (wanted, summary) = (target.identity, target.description(of: target.probe.check))

@@ -46,7 +46,7 @@ struct ProbeReader {
         return nil
     }
 
-    private mutating func number<Number: Comparable & LosslessStringConvertible>(
+    mutating func number<Number: Comparable & LosslessStringConvertible>(
         _ value: RawValue?, _ what: String, in range: ClosedRange<Number>
     ) -> Number? {
         guard let value else { return nil }
@@ -128,14 +128,19 @@ struct ProbeReader {
         for header in items(value["httpHeaders"], "httpHeaders") {
             guard self.check(header, "a header", keys: ["name", "value"]), let name = text(header["name"], "name")
             else { continue }
-            let value = header["value"]?.string ?? ""
-            guard !name.isEmpty, !(name + value).contains(where: \.isNewline), !name.contains(":") else {
-                report(header.location, "a header has a name without ':', and no line breaks")
-                continue
+            if let header = self.header(name: name, value: header["value"]?.string ?? "", at: header.location) {
+                check.headers.append(header)
             }
-            check.headers.append(.init(name: name, value: value))
         }
         return .http(check)
+    }
+
+    mutating func header(name: String, value: String, at location: SourceLocation) -> HTTPCheck.Header? {
+        guard !name.isEmpty, !(name + value).contains(where: \.isNewline), !name.contains(":") else {
+            report(location, "a header has a name without ':', and no line breaks")
+            return nil
+        }
+        return HTTPCheck.Header(name: name, value: value)
     }
 
     private mutating func tcpCheck(_ value: RawValue, of owner: RawValue) -> Probe.Check? {
@@ -143,15 +148,22 @@ struct ProbeReader {
         else { return nil }
         var check = TCPCheck(port: port)
         check.host = host(value["host"], "host")
+        return readDialogue(in: value, of: "tcpSocket", into: &check) ? .tcp(check) : nil
+    }
+
+    static let maxExpectedBytes = 1024
+
+    /// Reads `send` and `expect`. Returns whether they are usable.
+    mutating func readDialogue(in value: RawValue, of subject: String, into check: inout TCPCheck) -> Bool {
         (check.send, check.expect) = (text(value["send"], "send") ?? "", text(value["expect"], "expect") ?? "")
         if !check.send.isEmpty, check.expect.isEmpty {
-            report(value.location, "tcpSocket sends something, but expects no answer: add 'expect'")
+            report(value.location, "\(subject) sends something, but expects no answer: add 'expect'")
         }
-        guard check.send.utf8.count <= 4096, check.expect.utf8.count <= 1024 else {
-            report(value.location, "'send' may have 4096 bytes, and 'expect' 1024")
-            return nil
+        guard check.send.utf8.count <= 4096, check.expect.utf8.count <= Self.maxExpectedBytes else {
+            report(value.location, "'send' may have 4096 bytes, and 'expect' \(Self.maxExpectedBytes)")
+            return false
         }
-        return .tcp(check)
+        return true
     }
 
     private mutating func grpcCheck(_ value: RawValue, of owner: RawValue) -> Probe.Check? {
@@ -197,5 +209,5 @@ struct ProbeReader {
 
 extension RawValue {
     /// Like `kind`, but it repeats no text, which may be a command or a header with a password.
-    fileprivate var shape: String { string == nil ? kind : "a text" }
+    var shape: String { string == nil ? kind : "a text" }
 }

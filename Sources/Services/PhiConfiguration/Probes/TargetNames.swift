@@ -8,6 +8,8 @@ struct TargetNames {
     /// The last number that was appended to a name.
     private var numbers: [Name: Int] = [:]
 
+    mutating func reserve(_ name: String, in group: String) { taken.insert(Name(group: group, name: name)) }
+
     /// Claims the first candidate that is free, or else the last one with a number. A long name is cut.
     /// - Parameter suffix: Ends the name in any case.
     mutating func claim(_ candidates: [String], suffix: String = "", in group: String) -> String {

@@ -1,14 +1,17 @@
 import PhiAccrual
 import PhiProbes
 
-/// Reads Phi's own file of targets. It goes on after a mistake, so that one run shows all of them.
+/// Reads Phi's own list of targets, in a file of probes or in the configuration. It goes on after a mistake, so that one run shows all of them.
 struct TargetReader {
-    private(set) var plan = ProbePlan()
-    private(set) var warnings: [ConfigurationProblem] = []
+    private var plan = ProbePlan()
+    private var warnings: [ConfigurationProblem] = []
     private var reader = ProbeReader()
     /// Where each name was given.
     private var names: [NodeIdentity: SourceLocation] = [:]
     private var discoveries: [DiscoveredNames: SourceLocation] = [:]
+
+    /// The URLs without a name. They get one at the end, when it is known which names are taken.
+    private var unnamed: [ProbeTarget] = []
 
     /// What decides the names of the targets that DNS lists.
     private struct DiscoveredNames: Hashable {
@@ -20,27 +23,77 @@ struct TargetReader {
 
     private static let kinds = ["livenessProbe", "readinessProbe"]
     private static let places = ["host", "dns", "srv"]
-    private static let targetKeys = ["node", "group", "labels"] + places + kinds + ["startupProbe"]
+    private static let targetKeys = ["node", "group", "labels"] + places + kinds + ["startupProbe", "url"]
 
-    var problems: [ConfigurationProblem] { reader.unknownKeys + reader.problems }
+    private var problems: [ConfigurationProblem] { reader.unknownKeys + reader.problems }
 
     /// Reads one document.
     mutating func read(_ root: RawValue) {
         guard root["kind"] == nil || root["apiVersion"] == nil else {
             return reader.report(root.location, "this is a manifest of Kubernetes: use 'phi probe --manifest'")
         }
-        reader.check(root, "the file", keys: ["targets", "name_servers", "fixed"])
+        guard root.items == nil, root.string?.contains("://") != true else { return readItems(root, "the file") }
+        reader.check(root, "the file", keys: ["targets", "name_servers", "fixed", "probe"])
         if let isFixed = reader.flag(root["fixed"], "fixed") { plan.mode = isFixed ? .fixed : .adaptive }
         let servers = root["name_servers"]
         plan.nameServers +=
             servers?.string?.listItems { _ in true }
             ?? reader.items(servers, "name_servers").compactMap { reader.text($0, "a name server") }
-        for item in reader.items(root["targets"], "targets") { readTarget(item) }
+        for key in ["targets", "probe"] { readItems(root[key], key) }
+    }
+
+    /// Reads a list of targets, or a text with URLs.
+    mutating func readItems(_ value: RawValue?, _ what: String) {
+        if let value, value.string?.contains("://") == true { return readURLs(in: value) }
+        for item in reader.items(value, what) {
+            if item.string != nil {
+                readURLs(in: item)
+            } else if item.entries?.contains(where: { $0.key == "url" }) == true {
+                readTargetWithURL(item)
+            } else {
+                readTarget(item)
+            }
+        }
+    }
+
+    /// What was read, with a name for each target.
+    /// - Throws: All mistakes.
+    func finish() throws(InvalidConfiguration) -> ProbeFile {
+        guard problems.isEmpty else { throw InvalidConfiguration(problems) }
+        var file = ProbeFile(plan, warnings: warnings.map(\.description))
+        file.add(urls: unnamed)
+        return file
+    }
+
+    private mutating func readURLs(in item: RawValue) {
+        let urls = item.string?.trimmedSetting.addressesInList ?? []
+        unnamed += (urls.isEmpty ? [""] : urls).compactMap { reader.target(at: $0, in: item) }
+    }
+
+    private mutating func readTargetWithURL(_ item: RawValue) {
+        reader.check(item, "a target with a url", keys: ProbeReader.urlKeys)
+        guard let url = item["url"]?.string else {
+            return reader.report(item.location, "\"url\" must be one URL, found \(item["url"]?.shape ?? "nothing")")
+        }
+        guard var target = reader.target(at: url.trimmedSetting, in: item) else { return }
+        target.labels = labels(item["labels"])
+        let (group, node) = name(in: item)
+        do throws(InvalidName) {
+            target.identity = try NodeIdentity(group: group, name: node ?? target.identity.name)
+        } catch { return reader.report(item.location, "\(error)") }
+        if node == nil { unnamed.append(target) } else { add(target, nil, isSecond: false, at: item.location) }
+    }
+
+    /// `node` may also have the group, as in `db/main`.
+    private mutating func name(in item: RawValue) -> (group: String, node: String?) {
+        let group = reader.text(item["group"], "\"group\"")
+        let node = reader.text(item["node"], "\"node\"")
+        guard group == nil, let node, let slash = node.firstIndex(of: "/") else { return (group ?? "probes", node) }
+        return (String(node[..<slash]), String(node[slash...].dropFirst()))
     }
 
     private mutating func readTarget(_ item: RawValue) {
         guard reader.check(item, "a target", keys: Self.targetKeys) else { return }
-        func text(_ key: String) -> String? { reader.text(item[key], "\"\(key)\"") }
         let places = Self.places.filter { item[$0] != nil && item[$0]?.string != "" }
         if places.count > 1 {
             return reader.report(
@@ -52,13 +105,14 @@ struct TargetReader {
         }
         let place = places.first.flatMap { reader.host(item[$0], "\"\($0)\"") } ?? "127.0.0.1"
         let query: ProbeDiscovery.Query? = ["dns": .addresses(place), "srv": .services(place)][places.first ?? ""]
-        let (host, group, node) = (query == nil ? place : "127.0.0.1", text("group") ?? "probes", text("node"))
+        let host = query == nil ? place : "127.0.0.1"
+        let (group, node) = name(in: item)
         let kinds = Self.kinds.filter { item[$0] != nil }
         if kinds.isEmpty {
             reader.report(
                 item.location,
                 item["startupProbe"] == nil
-                    ? "a target says not how to probe it: add a livenessProbe"
+                    ? "a target does not say how to probe it: add a url, or a livenessProbe"
                     : "a startupProbe needs a livenessProbe or a readinessProbe that follows it")
         }
         let (labels, startup) = (labels(item["labels"]), reader.probe("startupProbe", of: item))

@@ -3,6 +3,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import shutil
 import signal
 import sqlite3
@@ -65,9 +66,8 @@ def example(run):
     shutil.copy(ROOT / "tools/prometheus/detector.yml", run.folder)
     if shutil.which("promtool"):
         call("promtool", "check", "config", "prometheus.yml", cwd=run.folder)
-    probes = run.folder / "probes.yaml"
-    probes.write_text(probes.read_text().replace("8080", str(server.server_port)).replace("5432", str(server.server_port)))
     text = (run.folder / "phi.yaml").read_text().replace('alertmanager: "http://localhost:9093"', f'webhook: "{receiver.url}"')
+    text = re.sub(r":(8080|5432)\b", f":{server.server_port}", text)
     text = text.replace("listen: 127.0.0.2", "listen: none")  # Tests/Pages/site.md joins the machines
     text += "incidents: {after: 0s}\njoin_within: 1h\n"
     site = Site(run, text)
@@ -76,11 +76,10 @@ def example(run):
     assert get(site.address, "/beat/jobs/backup/0") == (200, "OK\n")
     assert set(states(site)) >= {*RACKS, "jobs/backup", "jobs/report"}
 
-    old = probes.read_text()
-    probes.write_text(old + "  - {node: wiki, nonsense: 1}\n")
+    site.file.write_text(text.replace("every: 1s", "nonsense: 1"))
     site.program.send_signal(signal.SIGHUP)
     site.program.line("configuration not reloaded")
-    probes.write_text(old.replace("node: postgres", "node: wiki"))
+    text = text.replace("servers/postgres", "servers/wiki")
     until("the first probes", lambda: states(site).get("servers/postgres") == "trusted")
     site.reload(text)
     until("the new probes", lambda: [states(site).get(f"servers/{name}") for name in ("wiki", "postgres")] == ["trusted", "left"])

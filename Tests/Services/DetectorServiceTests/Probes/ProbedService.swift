@@ -1,0 +1,90 @@
+import PhiAccrual
+import PhiHeartbeatProtocol
+import PhiIncidents
+import PhiTestSupport
+
+@testable import PhiDetectorService
+@testable import PhiStateStore
+
+/// The parts of a detector between the frames of a prober and its incidents, without threads and sockets.
+struct ProbedService: ~Copyable {
+    private(set) var tracker: IncidentTracker
+    /// The verdicts of the first level, and the incidents that have opened or changed, since they were last dequeued.
+    private var verdicts: [Verdict] = []
+    private var changes: [IncidentChange] = []
+    private var fleet: WatchedFleet<AdaptiveModel>
+    private var log: EventLog
+
+    private static let levels = Level.standard.map(\.name)
+
+    init(_ settings: IncidentSettings, at now: Instant) {
+        log = EventLog(StoreContents(), levels: Self.levels, capacity: 1000)
+        fleet = Self.fleet(Detector(.init(levels: Level.standard, model: .init())), at: now)
+        tracker = IncidentTracker(settings)
+        tracker.apply(.snapshot(VerdictSnapshot(of: log, firstLevel: Self.levels[0])), at: now)
+    }
+
+    private static func fleet(_ detector: Detector<AdaptiveModel>, at now: Instant) -> WatchedFleet<AdaptiveModel> {
+        WatchedFleet(
+            detector, labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0, at: now)
+    }
+
+    /// Keeps only what a state directory has.
+    mutating func restart(after end: Instant, at now: Instant) throws {
+        var detector = fleet.detector
+        detector.ignoreSilence(from: end, to: now + SelfObservation.reconnectionTime)
+        fleet = Self.fleet(detector, at: now)
+        let saved = tracker.saved(at: end, time: Timestamp(unixNanoseconds: end.nanoseconds))
+        tracker = try IncidentTracker(
+            tracker.settings, restoring: saved, at: now, time: Timestamp(unixNanoseconds: now.nanoseconds))
+        tracker.apply(.snapshot(VerdictSnapshot(of: log, firstLevel: Self.levels[0])), at: now)
+    }
+
+    var nextDeadline: Instant? {
+        mutating get { [fleet.recorded.nextDeadline, tracker.nextDeadline].compactMap(\.self).min() }
+    }
+
+    mutating func dequeueVerdicts() -> [Verdict] { exchange(&verdicts, with: []) }
+    mutating func dequeueChanges() -> [IncidentChange] { exchange(&changes, with: []) }
+
+    mutating func receive(_ heartbeat: Heartbeat, of node: NodeAnnouncement, at now: Instant) {
+        _ = fleet.announce(node, at: now)
+        fleet.apply(.heartbeats([heartbeat], at: now))
+    }
+
+    mutating func receive(sideFrame: [UInt8], at now: Instant) {
+        guard let reason = sideFrame.withUnsafeBytes({ SideFrame(decoding: $0) }).flatMap(FailureReason.init) else {
+            return
+        }
+        let heartbeat = fleet.acceptProvisionalHeartbeat(in: reason, at: now)
+        fleet.note(reason, at: now)
+        if let heartbeat { fleet.apply(.heartbeats([heartbeat], at: now)) }
+    }
+
+    mutating func advance(to now: Instant) {
+        fleet.advance(to: now)
+        let time = Timestamp(unixNanoseconds: now.nanoseconds)
+        var lanes = EventLanes()
+        if let batch = fleet.dequeueEvents(at: now) { lanes.append(batch) }
+        for notice in fleet.dequeueNotices(at: now) { lanes.append(.notice(.node(notice), at: now)) }
+        while let element = lanes.next() {
+            switch element {
+            case .event(let pending):
+                publish(pending.message(nextIn: log, levels: Level.standard, publishedLate: .zero), at: now)
+            case .other(.notice(let notice, _)):
+                publish(EventMessage(notice) { log.nextPlace(on: $0, at: time) }, at: now)
+            case .other: break
+            }
+        }
+        let update = tracker.advance(to: now, time: time)
+        changes += update.notices
+        fleet.note(update.awaitedProbes, at: now)
+    }
+
+    private mutating func publish(_ message: EventMessage, at now: Instant) {
+        _ = log.change(by: message)
+        _ = log.append(StoredEvent(message), of: message)
+        tracker.apply(.events([message]), at: now)
+        if case .transition(let change) = message, change.level == Self.levels[0] { verdicts.append(change.to) }
+    }
+}
