@@ -9,8 +9,6 @@ package struct NodeHeartbeats: ~Copyable {
         let announcement: NodeAnnouncement
         /// A frame that precedes each heartbeat with the announcement.
         var preface: [UInt8]?
-        /// What is probed. A new subscriber gets it even while no probe has ended.
-        var description: FailureReason?
         /// The frame that says why its last probe failed, until the next heartbeat.
         var reason: [UInt8]?
         /// The one sent last.
@@ -61,9 +59,8 @@ package struct NodeHeartbeats: ~Copyable {
     /// A reason counts from the last heartbeat on, and must come before its report.
     private mutating func repeatState(of node: Node, at now: Int64) throws(ZeroMQError) {
         let isReport = node.heartbeat.report == .failed
-        if let description = node.description, !node.isCurrent(at: now) {
-            try sender.send(sideFrame: description.frame)
-        }
+        // A detector must know the target even while no probe has ended.
+        if let preface = node.preface, !node.isCurrent(at: now) { try sender.send(sideFrame: preface) }
         if isReport, let reason = node.reason { try sender.send(sideFrame: reason) }
         if node.isCurrent(at: now) { try announce(node) }
         if !isReport, let reason = node.reason { try sender.send(sideFrame: reason) }
@@ -122,8 +119,7 @@ package struct NodeHeartbeats: ~Copyable {
 
     /// Says what is probed, with the node's next heartbeat and with each later announcement.
     package mutating func describe(_ number: Int, as description: FailureReason) {
-        nodes[number]?.preface = description.preface
-        nodes[number]?.description = description
+        nodes[number]?.preface = description.frame
         nodes[number]?.nextAnnouncement = .min
     }
 

@@ -55,7 +55,7 @@ package struct FailureReason: Hashable, Sendable {
         return onlyNamesTarget ? nil : copy
     }
 
-    /// Only says what is probed.
+    /// Only says what is probed. A detector before version 0.7 takes the target for a reason, until the next heartbeat or error.
     package init(naming target: String, of node: NodeIdentity) {
         self.init(Self.fitted(target), of: node)
         self.target = text
@@ -79,9 +79,7 @@ package struct FailureReason: Hashable, Sendable {
     /// Nil for a frame of another kind.
     package init?(_ frame: SideFrame) {
         let labels = frame.node.labels
-        guard frame.kind == .reason, let text = labels["reason"] ?? labels["target"].map(Self.fitted) else {
-            return nil
-        }
+        guard frame.kind == .reason, let text = labels["reason"] else { return nil }
         self.init(text, of: frame.node.identity)
         target = labels["target"].map(Self.fitted)
         tally = ProbeTally(labels: labels, error: error)
@@ -91,15 +89,8 @@ package struct FailureReason: Hashable, Sendable {
         }
     }
 
-    /// Detectors before version 0.8 ignore it if it only names the target.
-    package var frame: [UInt8] { frame(reason: onlyNamesTarget ? nil : text) }
-
-    /// A frame from which version 0.7 learns the target too. A heartbeat must follow, or earlier versions would quote it as an error.
-    package var preface: [UInt8] { frame(reason: text) }
-
-    private func frame(reason: String?) -> [UInt8] {
-        var labels: [String: String] = [:]
-        labels["reason"] = reason
+    package var frame: [UInt8] {
+        var labels = ["reason": text]
         labels["target"] = target
         labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
         tally?.add(to: &labels, withError: onlyNamesTarget)

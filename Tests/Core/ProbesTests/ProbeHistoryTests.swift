@@ -29,11 +29,11 @@ struct `The history of probes` {
         #expect(tally(after: "e" + times(30, "s")) == tally(after: times(30, "s")))
     }
 
-    @Test func `gives released detectors no reason unless a probe has failed`() throws {
+    @Test func `travels with the name of its target`() throws {
         var description = FailureReason(naming: "http://h:80/", of: try NodeIdentity(group: "g", name: "n"))
         description.tally = tally(after: "es")
         let frame = try #require(description.frame.withUnsafeBytes { SideFrame(decoding: $0) })
-        #expect(frame.node.labels["reason"] == nil && FailureReason(frame) == description)
+        #expect(FailureReason(frame) == description)
     }
 
     @Test func `fits into a frame with the longest texts`() throws {

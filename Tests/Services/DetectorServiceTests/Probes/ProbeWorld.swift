@@ -151,7 +151,7 @@ final class ProbeWorld {
 
     private func deliverLastHeartbeat() {
         guard isSubscribed, let lastHeartbeat, let announcement else { return }
-        if lastHeartbeat.report == .alive { deliver(sideFrame: description?.preface) }
+        if lastHeartbeat.report == .alive { deliver(sideFrame: description?.frame) }
         service.receive(lastHeartbeat, of: announcement, at: instant)
     }
 
