@@ -13,8 +13,9 @@ struct TCPChecks {
 
         /// Nil if nothing has arrived.
         var unexpectedAnswer: String? {
-            let start = String(decoding: received.prefix(60), as: UTF8.self).escapingControls
-            return start.isEmpty ? nil : "unexpected answer \"\(start)\""
+            guard !received.isEmpty else { return nil }
+            let lines = String(decoding: received.prefix(60), as: UTF8.self).split(whereSeparator: \.isNewline)
+            return "unexpected answer \"\(lines.joined(separator: " ").escapingControls)\""
         }
     }
     private var connections: [Int32: Connection] = [:]

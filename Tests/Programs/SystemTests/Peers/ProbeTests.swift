@@ -39,7 +39,7 @@ extension SystemTests {
             Row(node: "pong", probe: "tcpSocket: {port: 2, send: \"ping\\n\", expect: pong}", isSuspected: false),
             Row(
                 node: "wrong", probe: "tcpSocket: {port: 2, send: \"ping\\n\", expect: PONG}",
-                reason: "unexpected answer",
+                reason: "unexpected answer \\\"pong\\\"",
                 isSuspected: true),
             Row(node: "closed", probe: "tcpSocket: {port: 9}", reason: "connection refused", isSuspected: true),
             Row(

@@ -11,6 +11,21 @@ struct `A probed target` {
         for _ in 0..<5 { try life.playEpisode() }
         #expect(life.faults + life.judge.faults == [], "\(life.target.probe), \(life.history)")
     }
+
+    @Test func `stays trusted if its first command after a restart of the prober takes many periods`() throws {
+        var target = try ProbeTarget(url: "http://10.0.0.1/health", group: "web")
+        target.probe.check = .exec(["check"])
+        target.probe.period = .seconds(1)
+        let world = try ProbeWorld(target, wait: .seconds(10))
+        world.run(for: .seconds(400))
+        world.script = [.success(after: .seconds(6)), .success(after: .seconds(6))]
+        try world.restart(.prober)
+        world.run(for: .seconds(60))
+        #expect(world.changes.isEmpty)
+        withKnownIssue("a new prober does not vouch for a target before its first answer") {
+            #expect(!world.verdicts.contains { $0.verdict == .suspected })
+        }
+    }
 }
 
 /// A random life of a server. It notes what should have been told, and was not.
