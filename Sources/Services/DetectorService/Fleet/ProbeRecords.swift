@@ -44,17 +44,26 @@ struct ProbeRecords: Sendable {
         return .probeFailed(reason: reason.text)
     }
 
-    mutating func dequeueStabilityNotice(of node: NodeIdentity, _ status: NodeStatus, at now: Instant) -> NodeNotice
-        .Change?
-    {
+    /// A node becomes unstable when its prober says so, and stays unstable until the prober calls it steady. A tally that says neither
+    /// changes nothing. Meanwhile the notice is repeated, because it holds only for a time.
+    mutating func dequeueStabilityNotice(
+        of node: NodeIdentity, _ status: NodeStatus, at now: Instant
+    ) -> NodeNotice.Change? {
         guard let record = records[node], let tally = record.tally, status.levels[0].verdict != .new else { return nil }
-        if tally.stability == .steady { return unstable.removeValue(forKey: node) == nil ? nil : .probesSteady }
-        guard unstable[node].map({ now >= $0 }) ?? (tally.stability == .unstable) else { return nil }
+        if tally.stability == .steady {
+            let wasUnstable = unstable.removeValue(forKey: node) != nil
+            return wasUnstable ? .probesSteady : nil
+        }
+        if tally.stability == .unstable, unstable[node] == nil { unstable[node] = now }
+        guard let nextNotice = unstable[node], now >= nextNotice else { return nil }
         let time = max(IncidentTiming.unstableProbes, .nanoseconds(status.expected ?? 0) * Self.periodsOfInstability)
         unstable[node] = now + time / 3
         let text = FailureReason.text(of: RecentProbes(tally).summary, probing: record.target)
         return .probesUnstable(reason: text, seconds: time.nanoseconds.seconds)
     }
+
+    /// The node's incident has ended. If the node returns, only new failures make it unstable.
+    mutating func noteDeparture(of node: NodeIdentity) { unstable[node] = nil }
 
     mutating func noteSuspicion(of node: NodeIdentity, hasError: Bool) { records[node]?.isFailureWanted = !hasError }
 

@@ -215,8 +215,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let batch = DetectorEvents(
             events: events, labels: labels.of(events), failures: texts, targets: targets, wallOffset: wallOffset,
             decided: now)
-        for case .transition(let transition) in events where transition.to == .forgotten {
-            forgetLabels(ifUnknown: transition.node)
+        for case .transition(let transition) in events {
+            if transition.to == .left || transition.to == .forgotten { probes.noteDeparture(of: transition.node) }
+            if transition.to == .forgotten { forgetLabels(ifUnknown: transition.node) }
         }
         return batch
     }

@@ -12,6 +12,20 @@ struct `A probed target` {
         #expect(life.faults + life.judge.faults == [], "\(life.target.probe), \(life.history)")
     }
 
+    @Test(arguments: [false, true])
+    func `is unstable after a goodbye only if its probes fail again`(isMended: Bool) throws {
+        let world = try ProbeWorld(ProbeTarget(url: "http://10.0.0.1/health", group: "web"), wait: .seconds(10))
+        let flakiness = (0..<120).map { $0 % 3 == 0 ? ProbeWorld.Reply.success(after: 1) : .error(after: 1) }
+        world.script = flakiness
+        world.run(for: .seconds(600))
+        #expect(world.openIncidents.map(\.kind) == [.unstable])
+        try world.removeTarget(for: .seconds(1000))
+        world.script = isMended ? [] : flakiness
+        let earlier = world.changes.count
+        world.run(for: .seconds(600))
+        #expect(world.changes[earlier...].count { $0.change.step == .opened } == (isMended ? 0 : 1))
+    }
+
     @Test func `stays trusted if its first command after a restart of the prober takes many periods`() throws {
         var target = try ProbeTarget(url: "http://10.0.0.1/health", group: "web")
         target.probe.check = .exec(["check"])

@@ -84,6 +84,15 @@ final class ProbeWorld {
         repeatForNewSubscriber()
     }
 
+    /// A reload removes the target, and another one adds it again after this time.
+    func removeTarget(for time: Int64) throws {
+        try prober?.change(to: ProbePlan(), at: now)
+        perform()
+        run(for: time)
+        try prober?.change(to: plan, at: now)
+        perform()
+    }
+
     func run(for time: Int64) {
         let end = now + time
         while true {
