@@ -161,3 +161,11 @@ def test_an_option_needs_no_file(run):
     detector = Detector(run, f"--probe=tcp://127.0.0.1:{port}", f"--probe=tcp://localhost:{port}")
     for host in "127.0.0.1", "localhost":
         until("its first probe", lambda host=host: explain(detector, f"probes/{host}:{port}").get("target") == f"tcp://{host}:{port}")
+
+
+@pytest.mark.parametrize(("values", "warns"), [(["a.yaml", "b.yaml"], True), (["tcp://127.0.0.1:1", "tcp://127.0.0.1:2"], False)])
+def test_a_file_that_another_option_replaces_gets_a_warning(run, values, warns):
+    (run.folder / "b.yaml").write_text("- tcp://127.0.0.1:1")
+    program = run.start(run.phi, "detect", "--check-config", *(f"--probe={value}" for value in values))
+    assert program.wait() == 0
+    assert ("only the last one counts" in program.whole_log()) == warns

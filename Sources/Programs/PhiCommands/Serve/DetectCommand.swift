@@ -71,6 +71,9 @@ struct DetectCommand: AsyncParsableCommand {
             return try configuration.notify.sendTests(
                 from: configuration.externalURL.origin(scope: scope, servingAt: configuration.http?.description))
         }
+        if case .file = effective.configuration.probe, options.probe.count > 1 {
+            Console.note("phi: --probe is given \(options.probe.count) times, and only the last one counts")
+        }
         let targets = try InvalidConfiguration.reported { try effective.configuration.readProbes() }
         if checkConfig {
             for warning in effective.warnings + targets.warnings { Console.note("phi: \(warning)") }
