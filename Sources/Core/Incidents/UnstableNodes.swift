@@ -108,8 +108,9 @@ struct UnstableNodes: Sendable {
         let members = entry.members.map { fleet[$0].member }.sorted {
             $0.identity.description < $1.identity.description
         }
+        let isAboutProbes = entry.members.allSatisfy { probeTimers[$0] != nil }
         var verbs = members.count == 1 ? "restarts or flaps" : "restart or flap"
-        if entry.members.allSatisfy({ probeTimers[$0] != nil }) {
+        if isAboutProbes {
             verbs = members.count == 1 ? "fails probes" : "fail probes"
         }
         let place = subject.group.map { "group \($0)" } ?? "several groups"
@@ -117,7 +118,7 @@ struct UnstableNodes: Sendable {
         let began = moment.time(of: entry.members.compactMap { fleet.flapping[$0]?.firstFailure }.min() ?? moment.now)
         var trouble = Finding.Trouble(summary: summary, began: began, origin: (subject.name, began))
         trouble.members = members
-        if entry.symptom != nil, entry.members.allSatisfy({ probeTimers[$0] != nil }) {
+        if entry.symptom != nil, isAboutProbes {
             for index in members.indices { trouble.members[index].isInSummary = true }
         }
         trouble.isSilenced = members.allSatisfy(\.isPaused)
