@@ -40,14 +40,14 @@ enum DueTimes {
         // The clock of the job's machine may be a little ahead.
         case .schedule: due.subtractingSaturated(min(5 * Self.minute, gap(after: due) / 60))
         case .interval(let interval):
-            due.subtractingSaturated(Int64(saturating: (1 - Rhythm.usualGaps.lowerBound) * Double(interval)))
+            due.subtractingSaturated(Int64(saturating: (1 - LearnedInterval.usualGaps.lowerBound) * Double(interval)))
         }
     }
 
     /// A ping that comes later than this after its due time belongs to the next run. So no learned margin is longer.
     func maxMargin(after due: Int64) -> Int64 {
         guard case .interval(let interval) = self else { return gap(after: due) }
-        return Int64(saturating: (Rhythm.usualGaps.upperBound - 1) * Double(interval))
+        return Int64(saturating: (LearnedInterval.usualGaps.upperBound - 1) * Double(interval))
     }
 
     /// The margin that a job has before any of its runs was seen.

@@ -42,7 +42,7 @@ struct FormerJob {
     var delays: [Int64] {
         guard let interval, runs > 0 else { return [] }
         let worst = Int64(saturating: peak * Double(interval))
-        let usual = gaps.filter { Rhythm.usualGaps.contains(Double($0) / Double(interval)) }
+        let usual = gaps.filter { LearnedInterval.usualGaps.contains(Double($0) / Double(interval)) }
         return (usual.map { $0 - interval } + [worst, worst]).suffix(Int(runs))
     }
 }

@@ -31,7 +31,7 @@ extension Job {
 
     /// Whether a gap between two successful runs, in nanoseconds, has neither a retry nor a missed run.
     package func isUsual(gap: Int64) -> Bool {
-        period.map { Rhythm.usualGaps.contains(Double(gap) / Double($0)) } ?? false
+        period.map { LearnedInterval.usualGaps.contains(Double(gap) / Double($0)) } ?? false
     }
 
     package func evidence(at now: Int64) -> JobEvidence {

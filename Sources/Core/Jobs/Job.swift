@@ -36,7 +36,7 @@ package struct Job: Hashable, Sendable {
 
     private(set) var announced = AnnouncedTerms()
     private var configured = JobTerms()
-    private var rhythm = Rhythm()
+    private var learned = LearnedInterval()
     private(set) var lateness = RecentDelays()
     private var lateRuns = LateRuns()
     private(set) var durations = RecentDelays()
@@ -60,7 +60,7 @@ package struct Job: Hashable, Sendable {
     var dueTimes: DueTimes? {
         let terms = terms
         if let schedule = terms.schedule { return .schedule(schedule, terms.zone?.zone ?? .utc) }
-        return (terms.every ?? rhythm.interval).map(DueTimes.interval)
+        return (terms.every ?? learned.interval).map(DueTimes.interval)
     }
 
     /// Nil while neither a due time is known nor a run is open.
@@ -106,7 +106,7 @@ package struct Job: Hashable, Sendable {
 
     private var currentPeriod: Int64? {
         if let schedule = terms.schedule { return schedule.longestGap * 1_000_000_000 }
-        return terms.every ?? rhythm.interval
+        return terms.every ?? learned.interval
     }
 
     /// How punctual the job is at another interval remains to be seen.
@@ -212,7 +212,7 @@ package struct Job: Hashable, Sendable {
         let isTypical = !isDisturbed && !hasFailed && !isExcused
         let finding = isTypical ? learn(fromRunAt: now, gap: gap) : nil
         if log.runs.last?.pings == 1 {
-            let hasOtherTiming = configured.hasTiming || rhythm.interval != nil
+            let hasOtherTiming = configured.hasTiming || learned.interval != nil
             changeTerms(at: now) { job in
                 job.announced.countRun(hasOtherTiming: hasOtherTiming)
                 job.announced.announce(details.terms)
@@ -253,7 +253,7 @@ package struct Job: Hashable, Sendable {
         guard hasSucceeded else { return nil }
         let before = period
         let wasSettled = lateness.count >= Self.runsOfSettledInterval
-        let isReplaced = rhythm.observe(gap)
+        let isReplaced = learned.observe(gap)
         guard !terms.hasTiming else { return finding }
         followInterval()
         guard let before, let period, period != before, isReplaced || wasSettled else { return finding }
@@ -273,7 +273,7 @@ package struct Job: Hashable, Sendable {
     /// Whether the run before the one that was just logged came after a usual gap.
     private var wasLastRunOnTime: Bool {
         guard let period, let earlier = log.runs.dropLast(2).last else { return false }
-        return Double(since.subtractingSaturated(earlier.time)) <= Rhythm.usualGaps.upperBound * Double(period)
+        return Double(since.subtractingSaturated(earlier.time)) <= LearnedInterval.usualGaps.upperBound * Double(period)
     }
 
     private mutating func beginSilence(at now: Int64) {
@@ -358,7 +358,7 @@ extension Job: BinaryCodable {
         writer.write(usedExcuses)
         writer.write(announced)
         writer.write(configured)
-        writer.write(rhythm)
+        writer.write(learned)
         writer.write(lateness)
         writer.write(lateRuns)
         writer.write(durations)
@@ -382,7 +382,7 @@ extension Job: BinaryCodable {
         usedExcuses = try reader.integer()
         announced = try reader.state()
         configured = try reader.state()
-        rhythm = try reader.state()
+        learned = try reader.state()
         lateness = try reader.state()
         lateRuns = try reader.state()
         durations = try reader.state()
@@ -396,7 +396,7 @@ extension Job: BinaryCodable {
         since = 0
         announced = AnnouncedTerms(every: former.announced, runsWithout: former.unannounced)
         configured.every = former.configured
-        rhythm = Rhythm(interval: former.learned, gaps: former.gaps)
+        learned = LearnedInterval(interval: former.learned, gaps: former.gaps)
         period = former.interval
         due = former.interval
         margin = former.margin

@@ -16,7 +16,8 @@ struct LateRuns: Hashable, Sendable {
     mutating func note(endAt now: Int64) -> Bool {
         ends = (ends + [now]).suffix(Self.capacity)
         guard ends.count == Self.capacity else { return false }
-        return Rhythm.agrees(ends[2].subtractingSaturated(ends[1]), with: ends[1].subtractingSaturated(ends[0]))
+        return LearnedInterval.agrees(
+            ends[2].subtractingSaturated(ends[1]), with: ends[1].subtractingSaturated(ends[0]))
     }
 }
 

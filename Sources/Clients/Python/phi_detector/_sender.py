@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from ._connection import wait_for_input
 from ._core.frames import MAX_REASON, Announcement, Report
 from ._core.messages import parse_object
-from ._core.pacing import Pacing, Rhythm, Schedule, Watchdog
+from ._core.pacing import Pacing, Schedule, Watchdog, WorkSteps
 from ._detectors import LINGER, STARTING_TIME, Detector
 from ._endpoints import Endpoint
 from ._host.threads import real_sleep
@@ -83,7 +83,7 @@ class Sender:
         self._commands = commands
         self._owner = owner
         commands.setblocking(False)
-        timing = Rhythm(plan.interval, has_progress=not plan.is_resumed) if plan.follows_work else Schedule(plan.interval, self._start)
+        timing = WorkSteps(plan.interval, has_progress=not plan.is_resumed) if plan.follows_work else Schedule(plan.interval, self._start)
         self._pacing = Pacing(announcement, plan.incarnation, timing)
         last_sign = -math.inf if plan.is_resumed else self._start
         self._work = Watchdog(plan.pulse_timeout or math.inf, last_sign)

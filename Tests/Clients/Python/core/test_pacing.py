@@ -5,7 +5,7 @@ from itertools import pairwise
 import pytest
 from phi_detector._core.attempts import Attempts
 from phi_detector._core.frames import Announcement, Report
-from phi_detector._core.pacing import Pacing, Rhythm, Schedule
+from phi_detector._core.pacing import Pacing, Schedule, WorkSteps
 
 
 def pacing(timing):
@@ -54,7 +54,7 @@ def test_a_flood_of_subscriptions_gets_few_copies():
 
 
 def test_work_gives_one_heartbeat_at_the_start_and_none_without_progress():
-    node = pacing(Rhythm(0.25))
+    node = pacing(WorkSteps(0.25))
     first = node.frame(0)
     assert sequence(first) == 0 and struct.unpack_from("<f", first, 12) == (0,)
     assert node.frame(1000) is None and node.wake_up(1000) == math.inf
@@ -63,7 +63,7 @@ def test_work_gives_one_heartbeat_at_the_start_and_none_without_progress():
 
 
 def test_fast_work_gives_heartbeats_at_a_bounded_rate_without_holes():
-    node, sent = pacing(Rhythm(0.25)), {}
+    node, sent = pacing(WorkSteps(0.25)), {}
     for step in range(10_000):
         node.note_progress()
         if frame := node.frame(step / 1000):
@@ -72,7 +72,7 @@ def test_fast_work_gives_heartbeats_at_a_bounded_rate_without_holes():
 
 
 def test_a_late_copy_of_work_waits_until_the_next_heartbeat_is_overdue():
-    node = pacing(Rhythm(0.25))
+    node = pacing(WorkSteps(0.25))
     node.frame(0)
     node.note_progress()
     last = node.frame(60)
@@ -103,7 +103,7 @@ def test_addresses_are_tried_in_rounds_and_the_one_that_worked_comes_first():
 
 
 def test_a_step_is_overdue_when_it_takes_longer_than_three_usual_ones_and_than_any_recent_one():
-    rhythm = Rhythm(0.25)
+    rhythm = WorkSteps(0.25)
     rhythm.next_sequence(0)
     assert not rhythm.is_overdue(299) and rhythm.is_overdue(301)
     for now in range(20, 30):
@@ -115,7 +115,7 @@ def test_a_step_is_overdue_when_it_takes_longer_than_three_usual_ones_and_than_a
 
 
 def test_a_sender_that_replaces_another_sends_nothing_before_the_next_step():
-    node = pacing(Rhythm(0.25, has_progress=False))
+    node = pacing(WorkSteps(0.25, has_progress=False))
     node.note_subscription(0)
     assert node.frame(0) is None and node.wake_up(0) == math.inf
     node.note_progress()
@@ -123,7 +123,7 @@ def test_a_sender_that_replaces_another_sends_nothing_before_the_next_step():
 
 
 def test_new_labels_do_not_wait_with_the_copy_for_a_subscriber():
-    node = pacing(Rhythm(1))
+    node = pacing(WorkSteps(1))
     node.frame(0)
     node.note_progress()
     node.frame(600)

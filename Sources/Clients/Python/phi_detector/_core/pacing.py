@@ -71,7 +71,7 @@ class Schedule:
         return now
 
 
-class Rhythm:
+class WorkSteps:
     """A heartbeat at the start, and one after each step of the work, at least `min_interval` apart. It announces no interval."""
 
     announced_interval = 0.0
@@ -120,7 +120,7 @@ class Rhythm:
 class Pacing:
     """The frames of one life of a node. Call `frame` at `wake_up`, and after each subscription or progress."""
 
-    def __init__(self, announcement: Announcement, incarnation: int, timing: Schedule | Rhythm) -> None:
+    def __init__(self, announcement: Announcement, incarnation: int, timing: Schedule | WorkSteps) -> None:
         self._announcement = announcement
         self._timing = timing
         self._beat = Heartbeat(timing.announced_interval, incarnation, sequence=-1, sent=0)

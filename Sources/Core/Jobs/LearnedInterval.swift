@@ -9,7 +9,7 @@ import PhiBinaryCoding
 /// - A long gap has a missed run. If it were learned, a job that gets worse would silence its own alarm.
 ///
 /// Only an unbroken series of such gaps shows that the job has another interval now. Long ones must also agree with each other.
-struct Rhythm: Hashable, Sendable {
+struct LearnedInterval: Hashable, Sendable {
     /// Nil until enough gaps agree.
     private(set) var interval: Int64?
     /// The last usual gaps, the oldest first. While there is no interval, it has all gaps.
@@ -150,7 +150,7 @@ struct Rhythm: Hashable, Sendable {
     private static func median(of gaps: [Int64]) -> Int64 { gaps.sorted()[gaps.count / 2] }
 }
 
-extension Rhythm: BinaryCodable {
+extension LearnedInterval: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.write(interval)
         for gaps in [usual, long, short] { writer.write(times: gaps) }
