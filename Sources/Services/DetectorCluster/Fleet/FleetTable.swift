@@ -204,7 +204,7 @@ struct FleetTable: Sendable {
             untold.note(own: change, of: subject.node, shown: self[subject].shown.verdict, at: now)
         }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
-        if isAlone, change.isUrgent { consider(subject, at: now) }
+        if isAlone, change.isJob { consider(subject, at: now) }
         let level = self[subject]
         let isUnknown =
             knowsState && hasClusterTime && level.common.verdict == .new
@@ -279,7 +279,8 @@ struct FleetTable: Sendable {
     }
 
     private func hesitates(toShow own: OwnTransition, of subject: Subject, since: Instant, at now: Instant) -> Bool {
-        if own.isUrgent { return false }
+        // The next run of a job may follow within a second.
+        if own.isJob { return false }
         if own.to == .suspected, isolation.awaitsNodes(at: now) { return true }
         let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
         return changesSuspicion && now - since < Self.hesitation

@@ -4,9 +4,6 @@ import PhiHeartbeatProtocol
 // What a detector's own verdict on a job means for its cluster. All detectors hear a heartbeat, but a ping goes to only one of them.
 
 extension TransitionMessage {
-    /// Whether it must be shown without hesitation. The next run of a job may follow within a second.
-    var isUrgent: Bool { isJob }
-
     /// Whether the detector itself has heard the node. It may know a job only through etcd.
     var showsHeartbeat: Bool { [.learning, .trusted].contains(to) && !isJob }
 
@@ -26,9 +23,6 @@ extension TransitionMessage {
 }
 
 extension OwnTransition {
-    /// As `TransitionMessage.isUrgent`.
-    var isUrgent: Bool { isJob }
-
     /// Whether it suspects a job for want of a ping, which may have gone to another detector.
     var lacksPing: Bool { isJob && to == .suspected && cause != Evidence.Cause.failureReported.rawValue }
 }
