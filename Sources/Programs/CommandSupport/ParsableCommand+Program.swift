@@ -34,8 +34,8 @@ extension ParsableCommand {
             exit(explaining: advice(onCommand: arguments.first).map { ValidationError($0) } ?? error)
         }
         type(of: command).warnOfRepeatedOptions(in: arguments)
-        for warning in IdleOptions.warnings(of: type(of: command)._commandName, arguments: arguments) {
-            Console.warn(warning)
+        if let name = type(of: command).configuration.commandName {
+            for warning in IdleOptions.warnings(of: name, arguments: arguments) { Console.warn(warning) }
         }
         do {
             if var asynchronous = command as? any AsyncParsableCommand {

@@ -47,7 +47,7 @@ import Testing
     }
 
     private func expectOptions(_ options: [String], of name: String) throws {
-        let helps = Phi.configuration.subcommands.filter { $0._commandName == name }.map {
+        let helps = Phi.configuration.subcommands.filter { $0.configuration.commandName == name }.map {
             $0.helpMessage(columns: 200)
         }
         let help = try #require(helps.first)
