@@ -12,27 +12,15 @@ enum Area: String {
     case programs = "Programs"
 }
 
-// On Debian, pkg-config's flags for libzmq name folders that make SwiftPM print warnings at each build, and the library
-// is on the default paths anyway. Homebrew's library is not, so other platforms use pkg-config.
-#if os(Linux)
-    let pkgConfigOfZeroMQ: String? = nil
-    let pkgConfigOfSodium: String? = nil
-    let pkgConfigOfYAML: String? = nil
-#else
-    let pkgConfigOfZeroMQ: String? = "libzmq"
-    let pkgConfigOfSodium: String? = "libsodium"
-    let pkgConfigOfYAML: String? = "yaml-0.1"
-#endif
-
 // The names of modules must be unique among all packages of a program. So each module that is no product begins with `Phi`.
 let base: [Target] = [
-    .cLibrary("PhiCZeroMQ", pkgConfig: pkgConfigOfZeroMQ, [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
-    .cLibrary("PhiCSodium", pkgConfig: pkgConfigOfSodium, [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
-    .cLibrary("PhiCSQLite", [.apt(["libsqlite3-dev"])]),
-    .cLibrary("PhiCYaml", pkgConfig: pkgConfigOfYAML, [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
-    .cLibrary("PhiCZlib", [.apt(["zlib1g-dev"])]),
-    .cLibrary("PhiCCurl", [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
-    .cLibrary("PhiCAres", [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
+    .cLibrary("PhiCZeroMQ", package: "libzmq3-dev"),
+    .cLibrary("PhiCSodium", package: "libsodium-dev"),
+    .cLibrary("PhiCSQLite", package: "libsqlite3-dev"),
+    .cLibrary("PhiCYaml", package: "libyaml-dev"),
+    .cLibrary("PhiCZlib", package: "zlib1g-dev"),
+    .cLibrary("PhiCCurl", package: "libcurl4-openssl-dev"),
+    .cLibrary("PhiCAres", package: "libc-ares-dev"),
     .cLibrary("PhiCLinux"),
     .cLibrary("PhiCPrefetch"),
     .cLibrary("PhiCMath"),
@@ -395,7 +383,6 @@ let tests: [Target] = [
 
 let package = Package(
     name: "phi",
-    platforms: [.macOS(.v26)],
     products: [
         .executable(name: "phi", targets: ["phi"]),
         .executable(name: "phi-beat", targets: ["phi-beat"]),
@@ -422,7 +409,9 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0", traits: []),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.34.1"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+        // `Task+ServiceGroup.swift` uses a private interface, which any minor version may remove. Allow a later one only after
+        // the tests of the Lifecycle libraries have passed with it.
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", .upToNextMinor(from: "2.13.0")),
     ],
     targets: base + core + clients + analysis + services + programs + tests,
     swiftLanguageModes: [.v6]
@@ -496,12 +485,11 @@ extension Target {
             linkerSettings: exportingRandomFill)
     }
 
-    static func cLibrary(_ name: String, pkgConfig: String? = nil, _ providers: [SystemPackageProvider]? = nil)
-        -> Target
-    {
+    /// The libraries are on the default paths. pkg-config's flags for libzmq would name folders that make SwiftPM warn at each build.
+    /// - Parameter package: The Debian package that has the library's headers.
+    static func cLibrary(_ name: String, package: String? = nil) -> Target {
         .systemLibrary(
-            name: name, path: "Sources/Base/C/\(name.trimmingPrefix("Phi"))", pkgConfig: pkgConfig, providers: providers
-        )
+            name: name, path: "Sources/Base/C/\(name.trimmingPrefix("Phi"))", providers: package.map { [.apt([$0])] })
     }
 }
 

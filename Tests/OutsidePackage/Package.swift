@@ -6,7 +6,6 @@ let settings: [SwiftSetting] = [.enableUpcomingFeature("MemberImportVisibility")
 
 let package = Package(
     name: "outside",
-    platforms: [.macOS(.v26)],
     dependencies: [
         .package(name: "phi", path: "../..", traits: []), .package(url: "https://github.com/jpsim/Yams", from: "6.0.0"),
     ],

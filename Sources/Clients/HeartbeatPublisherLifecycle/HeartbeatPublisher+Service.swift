@@ -1,7 +1,6 @@
 import HeartbeatPublisher
 import Logging
-// No public declaration tells a task whether it belongs to a group.
-@_spi(TestKit) import ServiceLifecycle
+import ServiceLifecycle
 
 /// A node that belongs to a `ServiceGroup`. It says goodbye when the group shuts down gracefully, and reports a failure otherwise.
 ///
@@ -39,8 +38,7 @@ extension HeartbeatPublisher: Service {
 
     /// A group cancels its services when one of them has failed.
     private static var usualCancellation: Cancellation {
-        let isInGroup = TaskLocals.gracefulShutdownManager != nil
-        return isInGroup && !Task.isShuttingDownGracefully ? .fail : .leave
+        Task.isInServiceGroup && !Task.isShuttingDownGracefully ? .fail : .leave
     }
 
     private func hook(for logger: Logger) -> @Sendable (LogMessage) -> Void {
