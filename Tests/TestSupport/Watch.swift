@@ -2,7 +2,7 @@ import PhiAccrual
 
 /// A detector with shorthands for tests: nodes are given by name, instants in nanoseconds.
 package struct Watch: Sendable {
-    package var detector: Detector<NormalModel>
+    package var detector: Detector
     /// All events of the last step.
     package private(set) var events: [Event] = []
     /// Outcome of the last heartbeat.
@@ -17,8 +17,8 @@ package struct Watch: Sendable {
         capacity: Int = 1_000_000, recovery: RecoveryRule = .init(), hold: HoldRule? = nil,
         joinWithin: Int64? = nil
     ) {
-        var configuration = Detector<NormalModel>.Configuration(
-            levels: levels, model: model, retention: retention, capacity: capacity)
+        var configuration = Detector.Configuration(
+            levels: levels, model: DetectorSpec(model), retention: retention, capacity: capacity)
         (configuration.rules.all.recovery, configuration.rules.all.hold) = (recovery, hold)
         configuration.rules.all.joinWithin = joinWithin
         detector = Detector(configuration)

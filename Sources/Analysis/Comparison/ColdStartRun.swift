@@ -44,25 +44,17 @@ struct ColdStartRun: Sendable {
     /// - Parameter profile: What the node's group assumes.
     func cost(_ arrivals: [Arrival], isAnnounced: Bool, profile: LatenessProfile?) -> SweepCost {
         let spec = spec.isAdaptive ? DetectorSpec.adaptive(.init(profile: profile)) : spec
-        var run = Run(arrivals: arrivals, isAnnounced: isAnnounced, policies: policies)
-        // `Run` never throws; the protocol allows a visitor to.
-        return (try? spec.open(&run)) ?? SweepCost()
+        return cost(arrivals, isAnnounced: isAnnounced, under: spec.parameters)
     }
 
-    private struct Run: ModelVisitor {
-        typealias Outcome = SweepCost
-
-        let arrivals: [Arrival]
-        let isAnnounced: Bool
-        let policies: [Policy]
-
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> SweepCost {
-            var sweep = ThresholdSweep<Model>(
-                Model.thresholds(for: policies), group: Model.makeGroupState(parameters))
-            sweep.run(
-                arrivals, with: Model(parameters), announcedInterval: isAnnounced ? Int64(ColdStartSample.interval) : 0,
-                unit: ColdStartSample.interval, warmUp: 0)
-            return sweep.costs[0]
-        }
+    private func cost<Parameters: DetectorParameters>(
+        _ arrivals: [Arrival], isAnnounced: Bool, under parameters: Parameters
+    ) -> SweepCost {
+        typealias Model = Parameters.Model
+        var sweep = PolicySweep<Model>(Model.levelRules(for: policies), group: Model.makeGroupState(parameters))
+        sweep.run(
+            arrivals, with: Model(parameters), announcedInterval: isAnnounced ? Int64(ColdStartSample.interval) : 0,
+            unit: ColdStartSample.interval, warmUp: 0)
+        return sweep.costs[0]
     }
 }

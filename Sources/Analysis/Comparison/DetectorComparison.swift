@@ -83,9 +83,9 @@ extension RecordedArrivals {
     func sweep<Model: ArrivalModel>(
         _ plan: BootstrapBlocks, _ model: Model.Type, _ parameters: Model.Parameters, _ policies: [Policy],
         recordingPhi: Bool = false
-    ) -> ThresholdSweep<Model> {
-        var sweep = ThresholdSweep<Model>(
-            policies.map(Model.threshold(for:)), group: Model.makeGroupState(parameters), blocks: plan.blocks.count,
+    ) -> PolicySweep<Model> {
+        var sweep = PolicySweep<Model>(
+            policies.map(Model.levelRule(for:)), group: Model.makeGroupState(parameters), blocks: plan.blocks.count,
             recordingPhi: recordingPhi)
         sweep.run(
             heartbeats, ofNodes: nodes.count, with: Model(parameters), unit: 1e9, blocks: plan.blockOfHeartbeat)

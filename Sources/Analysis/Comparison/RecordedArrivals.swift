@@ -55,8 +55,8 @@ package struct RecordedArrivals: Sendable {
     /// As in a replay, an outage is a silence in which the last level of the default detector suspects the node.
     private func findOutages() -> Set<Int> {
         let levels = Level.standard
-        let standard = DetectorRun<AdaptiveModel>(
-            policy: levels[0].policy, parameters: .init(profile: NetworkProfile.any?.lateness),
+        let standard = DetectorRun(
+            policy: levels[0].policy, model: .adaptive(.init(profile: NetworkProfile.any?.lateness)),
             laterLevels: Array(levels.dropFirst()))
         var found: Set<Int> = []
         standard.run(self) { step, detector in

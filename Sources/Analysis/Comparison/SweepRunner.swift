@@ -2,7 +2,7 @@ import PhiAccrual
 
 /// Runs one detector after another over a recording: with the usual values of its parameter, and with values between them.
 struct SweepRunner {
-    /// The results of a `ThresholdSweep`.
+    /// The results of a `PolicySweep`.
     struct Outcome {
         var costs: [SweepCost]
         var samples: Int
@@ -92,8 +92,7 @@ struct SweepRunner {
         var outcomes: [Outcome] = []
         var costs: [[SweepCost]] = []
         for (spec, policies) in sweep.passes {
-            var pass = Pass(trace: trace, plan: plan, policies: policies, recordsPhi: recordingPhi)
-            guard let outcome = try? spec.open(&pass) else { preconditionFailure("a pass never throws") }
+            let outcome = pass(of: spec.parameters, under: policies, recordingPhi: recordingPhi)
             outcomes.append(outcome)
             costs += policies.indices.map { policy in
                 plan.blocks.indices.map { outcome.costs[$0 * policies.count + policy] }
@@ -111,19 +110,12 @@ struct SweepRunner {
         }
         return outcomes
     }
-}
 
-/// One pass over a recording, under one or more policies.
-private struct Pass: ModelVisitor {
-    typealias Outcome = SweepRunner.Outcome
-
-    let trace: RecordedArrivals
-    let plan: BootstrapBlocks
-    let policies: [Policy]
-    let recordsPhi: Bool
-
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> Outcome {
-        let sweep = trace.sweep(plan, model, parameters, policies, recordingPhi: recordsPhi)
+    /// One pass over the recording, under one or more policies.
+    private func pass<Parameters: DetectorParameters>(
+        of parameters: Parameters, under policies: [Policy], recordingPhi: Bool
+    ) -> Outcome {
+        let sweep = trace.sweep(plan, Parameters.Model.self, parameters, policies, recordingPhi: recordingPhi)
         return Outcome(costs: sweep.costs, samples: sweep.samples, phis: sweep.phis)
     }
 }

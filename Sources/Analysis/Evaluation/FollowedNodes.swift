@@ -36,9 +36,8 @@ package struct FollowedNodes: Sendable {
     }
 
     /// Passes heartbeats to the detector, and notes the gaps that they end.
-    @specialized(where Model == AdaptiveModel)
-    package mutating func pass<Model>(
-        _ batch: Span<Heartbeat>, to detector: inout Detector<Model>, at now: Instant, into events: inout [Event]
+    package mutating func pass(
+        _ batch: Span<Heartbeat>, to detector: inout Detector, at now: Instant, into events: inout [Event]
     ) {
         nodes.removeAll { $0.until < now }
         var start = 0
@@ -55,9 +54,7 @@ package struct FollowedNodes: Sendable {
     }
 
     /// Passes any input to the detector.
-    package mutating func pass<Model>(
-        _ input: DetectorInput, to detector: inout Detector<Model>, into events: inout [Event]
-    ) {
+    package mutating func pass(_ input: DetectorInput, to detector: inout Detector, into events: inout [Event]) {
         if case .heartbeats(let batch, let now) = input {
             return pass(batch.span, to: &detector, at: now, into: &events)
         }
@@ -79,8 +76,8 @@ package struct FollowedNodes: Sendable {
     }
 
     /// Nil for the first heartbeat of a start, for reports that the node is down, and for a silence that had another cause.
-    private static func gap<Model>(
-        endedBy heartbeat: Heartbeat, isReported: Bool, in detector: Detector<Model>, at now: Instant
+    private static func gap(
+        endedBy heartbeat: Heartbeat, isReported: Bool, in detector: Detector, at now: Instant
     )
         -> JudgedGap?
     {
@@ -92,8 +89,8 @@ package struct FollowedNodes: Sendable {
         return gap(after: status, lost: lost, isReported: isReported, in: detector, at: now)
     }
 
-    private static func gap<Model>(
-        after status: NodeStatus, lost: Int64, isReported: Bool, in detector: Detector<Model>, at now: Instant
+    private static func gap(
+        after status: NodeStatus, lost: Int64, isReported: Bool, in detector: Detector, at now: Instant
     ) -> JudgedGap? {
         guard let last = status.lastArrival, let level = status.levels.first else { return nil }
         let isExempt = detector.isSilenceExempt(of: status.key, at: now)

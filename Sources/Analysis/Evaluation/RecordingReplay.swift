@@ -6,16 +6,16 @@ import PhiRecordings
 ///
 /// The replay produces the same events, at the same instants and with the same φ. With another policy it produces the
 /// events that this policy would have caused.
-package struct RecordingReplay<Model: ArrivalModel> {
-    package typealias Step = TraceReplay<Model>.Step
+package struct RecordingReplay {
+    package typealias Step = TraceReplay.Step
 
     private let choice: String
-    private let model: Model.Parameters
+    private let model: DetectorSpec
     private let question: ReplayQuestion
     private var outageJudge: OutageJudge?
     /// In Unix nanoseconds.
     private var period: ClosedRange<Int64>?
-    private var judged: ReplayedDetector<Model>?
+    private var judged: ReplayedDetector?
     private var names: [NodeKey: String] = [:]
     private var accumulator: QualityAccumulator
     /// Whether the current file was readable so far, without damage.
@@ -27,9 +27,7 @@ package struct RecordingReplay<Model: ArrivalModel> {
     /// - Parameters:
     ///   - choice: The detector as written in the recording's header. A recording of another detector is refused.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
-    package init(
-        of choice: String, model: Model.Parameters, question: ReplayQuestion = ReplayQuestion(), warmUp: Int = 0
-    ) {
+    package init(of choice: String, model: DetectorSpec, question: ReplayQuestion = ReplayQuestion(), warmUp: Int = 0) {
         (self.choice, self.model, self.question) = (choice, model, question)
         accumulator = QualityAccumulator(SuspicionEndings(level: 0, of: 1), warmUp: warmUp)
         accumulator.tally.countAlerts(with: question.waits)
@@ -98,7 +96,7 @@ package struct RecordingReplay<Model: ArrivalModel> {
     private mutating func begin(_ header: RecordingHeader, _ checkpoint: [UInt8]) throws {
         guard header.detector == choice else { throw DetectorMismatch(made: header.detector, replayed: choice) }
         var reader = BinaryReader(checkpoint[...])
-        let detector = try Detector<Model>(model: model, from: &reader)
+        let detector = try Detector(model: model, from: &reader)
         defer { isWhole = true }
         let isContinued = isWhole && judged.map { $0.detector.lastArrival == detector.lastArrival } == true
         // Only the verdicts in a checkpoint depend on policies.

@@ -59,9 +59,9 @@ package struct ReplayFindings {
     package let suggest: () -> SuggestAnswer
 
     /// - Parameter unchanged: A detector that has had the same inputs without the policy on trial.
-    init<Model>(
-        _ tally: MistakeTally, in period: ClosedRange<Int64>?, of detector: Detector<Model>,
-        unchanged: Detector<AdaptiveModel>?,
+    init(
+        _ tally: MistakeTally, in period: ClosedRange<Int64>?, of detector: Detector,
+        unchanged: Detector?,
         _ question: ReplayQuestion
     ) {
         let log = tally.suspicions
@@ -73,7 +73,7 @@ package struct ReplayFindings {
         worstNodes = log.worstNodes(limit: 3, where: question.judges)
         let known = Set(detector.inspector.identities.map(\.identity))
         deaths = log.deaths(where: question.judges, isKnown: known.contains)
-        var risks = (question.edit != nil && Model.self == AdaptiveModel.self ? unchanged : nil).map { [policy] in
+        var risks = (question.edit != nil && detector.model.isAdaptive ? unchanged : nil).map { [policy] in
             PolicyRisks(of: policy, atLevel: min(question.level, $0.levels.count - 1), replacing: $0)
         }
         risks?.examine(in: detector, where: question.judges)
@@ -82,7 +82,7 @@ package struct ReplayFindings {
         seconds = period.upperBound.subtractingSaturated(period.lowerBound).seconds
         suggest = {
             Advisor.advise(detector.tunedNodes(where: question.judges), under: detector.policies, after: past) {
-                Model.refusal(of: $0) == nil
+                detector.model.refusal(of: $0) == nil
             }
         }
     }

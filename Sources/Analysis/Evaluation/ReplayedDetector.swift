@@ -1,7 +1,7 @@
 import PhiAccrual
 
 /// A detector that receives recorded inputs again, possibly under other policies, while its quality is measured.
-package struct ReplayedDetector<Model: ArrivalModel> {
+package struct ReplayedDetector {
     /// The result of one fresh heartbeat.
     package struct JudgedHeartbeat {
         package var key: NodeKey
@@ -13,7 +13,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         package var deadline: Instant?
         package var gap: JudgedGap?
     }
-    package private(set) var detector: Detector<Model>
+    package private(set) var detector: Detector
     private let level: Int
     /// Maps the recorded policies to those that apply instead; nil: the recorded ones apply.
     private let policies: ((PolicyTable) -> PolicyTable)?
@@ -34,7 +34,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     ///     each deadline at its own instant.
     ///   - judges: Whether the heartbeats and suspicions of a node count. It gets nil for a node without a name.
     package init(
-        _ detector: Detector<Model>, at start: Instant, level: Int = 0,
+        _ detector: Detector, at start: Instant, level: Int = 0,
         under policies: ((PolicyTable) -> PolicyTable)? = nil,
         where judges: @escaping (NodeIdentity?) -> Bool = { _ in true }
     ) {

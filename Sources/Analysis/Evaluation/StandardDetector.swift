@@ -5,9 +5,9 @@ import PhiTraces
 /// on trial is its own judge.
 package struct StandardDetector: Sendable {
     let levels: [Level]
-    let model: AdaptiveModel.Parameters
+    let model: DetectorSpec
 
-    package init(levels: [Level] = Level.standard, model: AdaptiveModel.Parameters) {
+    package init(levels: [Level] = Level.standard, model: DetectorSpec) {
         self.levels = levels
         self.model = model
     }
@@ -15,10 +15,10 @@ package struct StandardDetector: Sendable {
 
 /// The standard detector beside the replay of a trace. Give it each item before the detector on trial gets that.
 final class StandardReplay {
-    private(set) var replay: TraceReplay<AdaptiveModel>
+    private(set) var replay: TraceReplay
     private let lastLevel: Int?
 
-    init(_ replay: TraceReplay<AdaptiveModel>) {
+    init(_ replay: TraceReplay) {
         self.replay = replay
         lastLevel = SuspicionEnding.lastLevel(of: replay.levels.count)
     }
@@ -33,16 +33,16 @@ final class StandardReplay {
 
 /// The standard detector beside the replay of a recording.
 struct OutageJudge {
-    private(set) var detector: Detector<AdaptiveModel>
+    private(set) var detector: Detector
     /// False if the recording was made by another algorithm, whose policies do not fit this one.
     let isRecorded: Bool
     private var events: [Event] = []
 
     /// Nil if the recorded detector can judge itself.
-    init?<Model>(beside recorded: Detector<Model>, at start: Instant, for question: ReplayQuestion) {
-        if let same = recorded as? Detector<AdaptiveModel> {
-            guard question.edit != nil, same.levels.count > 1 else { return nil }
-            (detector, isRecorded) = (same, true)
+    init?(beside recorded: Detector, at start: Instant, for question: ReplayQuestion) {
+        if recorded.model.isAdaptive {
+            guard question.edit != nil, recorded.levels.count > 1 else { return nil }
+            (detector, isRecorded) = (recorded, true)
             return
         }
         guard let standard = question.standard else { return nil }

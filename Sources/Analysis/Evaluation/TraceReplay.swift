@@ -5,7 +5,7 @@ import PhiTraces
 ///
 /// Time comes from the trace, and the observer is ideal: every deadline is handled at its exact instant. Equal traces
 /// give equal results.
-package struct TraceReplay<Model: ArrivalModel> {
+package struct TraceReplay {
     /// The result of one fresh heartbeat.
     package struct Step: Hashable, Sendable {
         package var node: String
@@ -26,7 +26,7 @@ package struct TraceReplay<Model: ArrivalModel> {
         var restarts: UInt32 = 0
     }
 
-    private var detector: Detector<Model>
+    private var detector: Detector
     private let question: ReplayQuestion
     private let standard: StandardReplay?
     private var period: ClosedRange<Int64>?  // ns
@@ -55,7 +55,7 @@ package struct TraceReplay<Model: ArrivalModel> {
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
     ///   - needsSteps: If false, steps have no gap, and may give a φ below 1 as 0. The report stays the same.
     package init(
-        levels: [Level], model: Model.Parameters, interval: Duration? = nil, job: ReplayedJob? = nil, warmUp: Int = 0,
+        levels: [Level], model: DetectorSpec, interval: Duration? = nil, job: ReplayedJob? = nil, warmUp: Int = 0,
         needsSteps: Bool = true, question: ReplayQuestion = ReplayQuestion()
     ) {
         self.job = job
@@ -65,7 +65,7 @@ package struct TraceReplay<Model: ArrivalModel> {
             .init(
                 levels: question.applied(to: PolicyTable(levels: levels)).levels, model: model, retention: nil,
                 capacity: Int(Int32.max)))
-        let unedited = question.edit == nil ? nil : model as? AdaptiveModel.Parameters
+        let unedited = question.edit != nil && model.isAdaptive ? model : nil
         standard = (question.standard ?? unedited.map { StandardDetector(levels: levels, model: $0) }).map { standard in
             var plain = question
             (plain.edit, plain.standard) = (nil, nil)
@@ -85,8 +85,6 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// which the input knows, which may be that of a failed check.
     ///
     /// - Parameter onProgress: Called periodically with the share of the file that was read, or nil if it is unknown.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package mutating func run(
         _ source: sending any ArrivalSource, onEvent: (Event) throws -> Void = { _ in },
         onNote: (TraceNote) -> Void = { _ in }, onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void

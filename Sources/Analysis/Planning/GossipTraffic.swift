@@ -10,7 +10,7 @@ enum GossipTraffic {
     /// Simulates the cluster. In a larger one, each agent sends about as many messages, with more counters, until it reaches its limit.
     @Sendable static func of(_ fleet: PlannedFleet) throws -> Topology.Traffic {
         guard fleet.nodes > 1 else { return Topology.Traffic(messages: 0, bytes: 0) }
-        var measurements = GossipMeasurements(watching: .init(levels: Level.standard, model: .init()))
+        var measurements = GossipMeasurements(watching: .init(levels: Level.standard, model: .adaptive()))
         measurements.configuration.every = max(fleet.interval, GossipAgent.Configuration.intervals.lowerBound)
         measurements.configuration.readsDigests = measurements.configuration.allowsDigests(among: fleet.nodes)
         let agents = min(fleet.nodes, maxSimulated)

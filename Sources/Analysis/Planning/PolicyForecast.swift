@@ -50,10 +50,7 @@ package struct ForecastSample: Hashable, Sendable {
         scenario.network.recordedDelays = network.delays(
             every: interval, count: nodes * heartbeats, seed: seed)
         (scenario.learning, scenario.time) = (0, Int64(saturating: Double(interval) * Double(heartbeats)))
-        let runs = try detectors.map { detector in
-            var start = ForecastStart(detector: detector, warmUp: warmUp)
-            return try detector.spec.open(&start)
-        }
+        let runs = try detectors.map { try JudgedLevels($0, warmUp: warmUp) }
         try Simulation(scenario, seed: seed).forEachDelivery { delivery in
             for run in runs { run.receive(delivery) }
         }
@@ -61,26 +58,9 @@ package struct ForecastSample: Hashable, Sendable {
     }
 }
 
-private struct ForecastStart: ModelVisitor {
-    typealias Outcome = any ForecastRun
-    let detector: PlannedDetector
-    let warmUp: Int
-
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> any ForecastRun {
-        let configuration = Detector<Model>.Configuration(levels: detector.levels, model: parameters)
-        if let refusal = configuration.refusal { throw refusal }
-        return JudgedLevels(Detector<Model>(configuration), detector, warmUp: warmUp)
-    }
-}
-
-private protocol ForecastRun: AnyObject {
-    func receive(_ delivery: Simulation.Delivery)
-    func forecasts(every interval: Int64, coverage: Double) -> [PolicyForecast]
-}
-
 /// A detector, and the quality of service of each of its levels. Every deadline is handled at its exact instant.
-private final class JudgedLevels<Model: ArrivalModel>: ForecastRun {
-    private var detector: Detector<Model>
+private final class JudgedLevels {
+    private var detector: Detector
     private let planned: PlannedDetector
     private var quality: [QualityRecorder]
     private var nodes: [NodeKey: (number: Int, sequence: UInt32)] = [:]
@@ -88,8 +68,11 @@ private final class JudgedLevels<Model: ArrivalModel>: ForecastRun {
     private var events: [Event] = []
     private var deadlines: [Int64?]
 
-    init(_ detector: Detector<Model>, _ planned: PlannedDetector, warmUp: Int) {
-        (self.detector, self.planned) = (detector, planned)
+    init(_ planned: PlannedDetector, warmUp: Int) throws(InvalidPolicy) {
+        let configuration = Detector.Configuration(levels: planned.levels, model: planned.spec)
+        if let refusal = configuration.refusal { throw refusal }
+        detector = Detector(configuration)
+        self.planned = planned
         quality = planned.levels.map { _ in QualityRecorder(warmUp: warmUp) }
         shortfalls = planned.levels.map { _ in nil }
         deadlines = planned.levels.map { _ in nil }

@@ -18,8 +18,8 @@ package struct TimeoutForecast {
     ) {
         // One block for each of the counts, and a last one for all other arrivals.
         let others = Int32(counts.count)
-        var sweep = ThresholdSweep<Model>(
-            Model.thresholds(for: policies), group: Model.makeGroupState(parameters), blocks: counts.count + 1)
+        var sweep = PolicySweep<Model>(
+            Model.levelRules(for: policies), group: Model.makeGroupState(parameters), blocks: counts.count + 1)
         func run(_ heartbeats: [RecordedHeartbeat], ofNodes nodes: Int, blocks: [Int32?]) {
             sweep.run(
                 heartbeats, ofNodes: nodes, with: Model(parameters), announcedInterval: 1_000_000_000, unit: 1e9,

@@ -13,10 +13,20 @@ package struct CheckpointSummary: Sendable {
     /// - Throws: If the detector is unknown, or the checkpoint is not one of its own.
     init(_ checkpoint: [UInt8], after header: RecordingHeader) throws {
         guard !checkpoint.isEmpty else { return }
-        var decoder = Decoder(checkpoint: checkpoint, start: header.start)
-        self = try DetectorSpec(parsing: header.detector).open(&decoder)
+        var reader = BinaryReader(checkpoint[...])
+        let detector = try Detector(model: DetectorSpec(parsing: header.detector), from: &reader)
+        levels = detector.levels
+        timestampUncertainty = detector.timestampUncertainty
+        var cursor: Int? = 0
+        while let first = cursor {
+            let (page, next) = detector.inspector.statuses(from: first, limit: 4096, at: header.start)
+            for node in page {
+                if let arrival = node.lastArrival { lastArrival = max(lastArrival ?? arrival, arrival) }
+                if let pause = node.pause { pauses.append((node.key, pause)) }
+            }
+            cursor = next
+        }
     }
-    private init() {}
 
     /// The first checkpoint of a recording; nil if no file has a complete one.
     package static func first(of path: String) throws(RecordingError) -> CheckpointSummary? {
@@ -28,32 +38,5 @@ package struct CheckpointSummary: Sendable {
             }
         }
         return nil
-    }
-
-    private struct Decoder: ModelVisitor {
-        typealias Outcome = CheckpointSummary
-
-        let checkpoint: [UInt8]
-        let start: Instant
-
-        func visit<Model: ArrivalModel>(_: Model.Type, _ parameters: Model.Parameters) throws -> CheckpointSummary {
-            var reader = BinaryReader(checkpoint[...])
-            let detector = try Detector<Model>(model: parameters, from: &reader)
-            var summary = CheckpointSummary()
-            summary.levels = detector.levels
-            summary.timestampUncertainty = detector.timestampUncertainty
-            var cursor: Int? = 0
-            while let first = cursor {
-                let (page, next) = detector.inspector.statuses(from: first, limit: 4096, at: start)
-                for node in page {
-                    if let arrival = node.lastArrival {
-                        summary.lastArrival = max(summary.lastArrival ?? arrival, arrival)
-                    }
-                    if let pause = node.pause { summary.pauses.append((node.key, pause)) }
-                }
-                cursor = next
-            }
-            return summary
-        }
     }
 }

@@ -46,8 +46,8 @@ struct GapFinder {
     /// The nodes whose pause is not known to have ended.
     private var paused: Set<NodeKey> = []
     /// It knows which heartbeats are fresh, when pauses end, and which silences a detector causes. Its verdicts are not used.
-    private var detector = Detector<FixedModel>(
-        .init(levels: [.suspect(.phi(8))], model: .init(), capacity: Int(Int32.max)))
+    private var detector = Detector(
+        .init(levels: [.suspect(.phi(8))], model: DetectorSpec(FixedModel.Parameters()), capacity: Int(Int32.max)))
     private var events: [Event] = []
     private var timestampUncertainty: Int64 = 0  // ns
     private var offset: Int64 = 0  // ns, from an instant of the present file to Unix time

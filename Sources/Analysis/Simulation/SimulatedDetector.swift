@@ -4,14 +4,14 @@ import PhiAccrual
 ///
 /// A turn takes no time unless the detector is overloaded. Instants are those of the detector's monotonic clock, which stands still
 /// while its machine is suspended.
-struct SimulatedDetector<Model: ArrivalModel> {
+struct SimulatedDetector {
     /// Heartbeats that one turn receives at most, as in the service.
     private static var messagesPerTurn: Int { 4096 }
     private static var timePerTurn: Double { 0.005 }  // s
     /// How fast the system delivers what arrived during a pause.
     private static var timePerDelayedMessage: Int64 { 10_000 }  // ns
 
-    private(set) var detector: Detector<Model>
+    private(set) var detector: Detector
     private let stream: DeliveryStream
     /// Of the next delivery in the stream.
     private(set) var position = 0
@@ -44,7 +44,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
     ///   - onEvent: Called for each event, with its real time.
     ///   - onInput: The same for what it receives from nodes and operators.
     init(
-        _ detector: Detector<Model>, reading stream: DeliveryStream, faults: [DetectorFault], until end: Int64,
+        _ detector: Detector, reading stream: DeliveryStream, faults: [DetectorFault], until end: Int64,
         onEvent: @escaping (Event, _ at: Int64) -> Void, onInput: ((DetectorInput, _ at: Int64) -> Void)?
     ) {
         (self.detector, self.stream, self.end, self.onEvent) = (detector, stream, end, onEvent)

@@ -70,69 +70,60 @@ package struct Simulation: Sendable {
     ) throws -> [SimulationOutcome] {
         let stream = DeliveryStream(try SimulatedWorld(scenario, seed: seed), until: end)
         let runs = try settings.enumerated().map { index, settings in
-            var start = Start(
-                simulation: self, settings: settings, stream: stream, onEvent: index == 0 ? onEvent : { _, _ in },
+            try start(
+                settings, reading: stream, onEvent: index == 0 ? onEvent : { _, _ in },
                 onStep: index == 0 ? onStep : nil)
-            return try settings.detector.open(&start)
         }
         var unfinished = runs
         while !unfinished.isEmpty {
-            stream.refill(from: unfinished.map { $0.position() }.min() ?? 0)
-            unfinished.removeAll { $0.proceed() }
+            stream.refill(from: unfinished.map { $0.detector.position }.min() ?? 0)
+            unfinished.removeAll { $0.detector.run() }
         }
         // The world goes on even if a detector was behind at the end, and its truth counts.
         stream.finish()
-        return runs.map { $0.outcome() }
+        return zip(runs, settings).map { run, settings in
+            run.recorder.outcome(in: stream.world, levels: settings.levels, from: scenario.learning, until: end)
+        }
     }
 
     private var end: Int64 { scenario.learning + scenario.time }
 
-    /// A detector of any model that reads a stream.
-    private struct Run {
-        /// Returns whether it is at the end.
-        var proceed: () -> Bool
-        var position: () -> Int
-        var outcome: () -> SimulationOutcome
+    /// A detector that reads a stream, and its events so far.
+    private final class Run {
+        var detector: SimulatedDetector
+        let recorder: EventRecorder
+
+        init(_ detector: SimulatedDetector, recorder: EventRecorder) {
+            self.detector = detector
+            self.recorder = recorder
+        }
     }
 
-    private struct Start: ModelVisitor {
-        typealias Outcome = Run
-        let simulation: Simulation
-        let settings: Settings
-        let stream: DeliveryStream
-        let onEvent: (Event, Int64) -> Void
-        let onStep: ((Step, Int64) -> Void)?
-
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Run {
-            var configuration = Detector<Model>.Configuration(
-                levels: settings.levels, model: parameters, seed: simulation.seed)
-            (configuration.rules.all.recovery, configuration.rules.all.hold) = (settings.recovery, settings.hold)
-            configuration.rules.all.onClose = settings.onClose
-            if let refusal = configuration.refusal { throw refusal }
-            let scenario = simulation.scenario
-            for fleet in scenario.fleets where fleet.joinWithin != nil {
-                configuration.rules.groups[fleet.group] = configuration.rules.all
-                configuration.rules.groups[fleet.group]?.joinWithin = fleet.joinWithin
-            }
-            let faults = scenario.detectorFaults.map { fault in
-                var fault = fault
-                fault.at += scenario.learning
-                return fault
-            }
-            let recorder = EventRecorder(from: scenario.learning, onEvent)
-            var detector = SimulatedDetector(
-                Detector<Model>(configuration), reading: stream, faults: faults, until: simulation.end,
-                onEvent: { [onStep] event, time in
-                    recorder.record(event, at: time)
-                    onStep?(.event(event), time)
-                }, onInput: onStep.map { onStep in { onStep(.input($0), $1) } })
-            return Run(
-                proceed: { detector.run() }, position: { detector.position },
-                outcome: { [settings, stream] in
-                    recorder.outcome(
-                        in: stream.world, levels: settings.levels, from: scenario.learning, until: simulation.end)
-                })
+    private func start(
+        _ settings: Settings, reading stream: DeliveryStream, onEvent: @escaping (Event, Int64) -> Void,
+        onStep: ((Step, Int64) -> Void)?
+    ) throws -> Run {
+        var configuration = Detector.Configuration(levels: settings.levels, model: settings.detector, seed: seed)
+        (configuration.rules.all.recovery, configuration.rules.all.hold) = (settings.recovery, settings.hold)
+        configuration.rules.all.onClose = settings.onClose
+        if let refusal = configuration.refusal { throw refusal }
+        for fleet in scenario.fleets where fleet.joinWithin != nil {
+            configuration.rules.groups[fleet.group] = configuration.rules.all
+            configuration.rules.groups[fleet.group]?.joinWithin = fleet.joinWithin
         }
+        let faults = scenario.detectorFaults.map { fault in
+            var fault = fault
+            fault.at += scenario.learning
+            return fault
+        }
+        let recorder = EventRecorder(from: scenario.learning, onEvent)
+        let detector = SimulatedDetector(
+            Detector(configuration), reading: stream, faults: faults, until: end,
+            onEvent: { event, time in
+                recorder.record(event, at: time)
+                onStep?(.event(event), time)
+            }, onInput: onStep.map { onStep in { onStep(.input($0), $1) } })
+        return Run(detector, recorder: recorder)
     }
 }
 

@@ -27,7 +27,7 @@ public struct NodeWatch: Sendable {
         public var silence: Duration
     }
 
-    private var detector: Detector<AdaptiveModel>
+    private var detector: Detector
     private var nodes: [String: Node] = [:]
     private var keys: UInt64 = 0
     private let interval: Int64
@@ -58,8 +58,8 @@ public struct NodeWatch: Sendable {
         }
         // A policy is valid if its notation is.
         for level in levels { _ = try Policy(parsing: level.policy.description) }
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: levels, model: .init(), retention: retention?.nanoseconds)
+        var configuration = Detector.Configuration(
+            levels: levels, model: .adaptive(), retention: retention?.nanoseconds)
         configuration.rules.all.hold = hold
         if let refusal = configuration.refusal { throw refusal }
         detector = Detector(configuration)

@@ -23,8 +23,8 @@ package struct PolicyRisks: Sendable {
     private var tight = NodeList()
 
     /// - Parameter detector: With the former policies.
-    package init<Model>(of policy: Policy, atLevel level: Int, replacing detector: Detector<Model>) {
-        phi = Model.self == AdaptiveModel.self ? policy.phi : nil
+    package init(of policy: Policy, atLevel level: Int, replacing detector: Detector) {
+        phi = detector.model.isAdaptive ? policy.phi : nil
         lacksMinimum = phi.map(Policy.Rule.phi) == policy.rule && policy.after == nil
         self.level = level
         formerPolicies = detector.policies
@@ -32,8 +32,8 @@ package struct PolicyRisks: Sendable {
     }
 
     /// Compares the next nodes with those of a detector that has the new policy.
-    package mutating func examine<Model>(
-        _ count: Int = .max, in detector: Detector<Model>, where isCounted: (NodeIdentity) -> Bool = { _ in true }
+    package mutating func examine(
+        _ count: Int = .max, in detector: Detector, where isCounted: (NodeIdentity) -> Bool = { _ in true }
     ) {
         for (key, formerTimeout) in unexamined.prefix(count) {
             guard let (node, timeout, interval) = detector.inspector.timing(of: key, level: level), isCounted(node)

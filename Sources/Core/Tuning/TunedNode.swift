@@ -16,7 +16,7 @@ package struct TunedNode: Sendable {
     /// Nil unless it is slow, has not been late recently, and its minimum decides.
     let punctuality: Punctuality?
 
-    package init<Model>(_ glance: NodeGlance, in detector: Detector<Model>, isSelected: Bool) {
+    package init(_ glance: NodeGlance, in detector: Detector, isSelected: Bool) {
         let first = detector.inspector.timeouts(atLevel: 0, from: glance.slot, limit: 1).page.first
         identity = glance.identity
         self.isSelected = isSelected

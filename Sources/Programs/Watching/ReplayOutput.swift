@@ -38,8 +38,8 @@ package final class ReplayOutput {
     deinit { progress.clear() }
 
     /// - Parameter level: The only level whose transitions are written; nil for all levels.
-    package func run<Model>(
-        _ replay: inout TraceReplay<Model>, from source: sending any ArrivalSource, level: Int?,
+    package func run(
+        _ replay: inout TraceReplay, from source: sending any ArrivalSource, level: Int?,
         onNote: (TraceNote) -> Void
     ) throws {
         let levels = replay.levels
@@ -51,7 +51,7 @@ package final class ReplayOutput {
     }
 
     /// - Returns: Whether the recording was whole.
-    package func run<Model>(_ replay: inout RecordingReplay<Model>, from reader: consuming RecordingReader) throws
+    package func run(_ replay: inout RecordingReplay, from reader: consuming RecordingReader) throws
         -> Bool
     {
         var isWhole = true
@@ -82,7 +82,7 @@ package final class ReplayOutput {
         if events != nil { try events?.write(log.line(event, levels: levels, wallOffset: wallOffset)) }
     }
 
-    private func write<Model>(_ step: TraceReplay<Model>.Step) throws {
+    private func write(_ step: TraceReplay.Step) throws {
         heartbeats += 1
         if report != nil, let gap = step.gap { digest.add(gap, of: step.node) }
         if indices != nil { notePace(of: step.node, at: step.arrival, gap: step.gap) }

@@ -78,11 +78,11 @@ package final class DetectorService: Service {
         let cluster = try Self.linkToCluster(configuration, recovered, agreedClock, links)
         self.cluster = cluster
         let labels = recovered.labels
-        var start = DetectorLoopStart(
+        let loop = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,
             source: source, cluster: cluster,
             queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
-        let (detectorLoop, bound) = try configuration.model.open(&start)
+        let (detectorLoop, bound) = try loop.start()
         self.detectorLoop = detectorLoop
         access.audit.publish { inputs.put(.notice(.access($0), at: clocks.now)) }
         let endpoints = ServiceEndpoints(

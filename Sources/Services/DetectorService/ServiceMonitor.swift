@@ -169,7 +169,7 @@ struct PendingCensus: Sendable {
 
     /// Does the next step, and looks up the labels and probes of the nodes that this step has described.
     /// - Returns: Whether the census is complete.
-    mutating func proceed<Model>(in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Bool {
+    mutating func proceed(in fleet: borrowing WatchedFleet, at now: Instant) -> Bool {
         let described = census.nodes.count
         let isComplete = fleet.detector.inspector.proceed(with: &census, at: now)
         for status in census.nodes[described...] {

@@ -64,8 +64,8 @@ private enum PolicyTable {
         try await withThrowingTaskGroup(of: (Int, [Result]).self) { tasks in
             for (index, row) in rows.enumerated() {
                 tasks.addTask {
-                    var run = Run(link: link, known: known, row: row)
-                    return try (index, row.spec.open(&run))
+                    let run = Run(link: link, known: known, row: row)
+                    return (index, run.run(row.spec.parameters))
                 }
             }
             var results = [[Result]](repeating: [], count: rows.count)
@@ -74,16 +74,15 @@ private enum PolicyTable {
         }
     }
 
-    private struct Run: ModelVisitor {
-        typealias Outcome = [Result]
-
+    private struct Run {
         let link: SimulatedLink
         let known: Int
         let row: Row
 
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> [Result] {
+        func run<Parameters: DetectorParameters>(_ parameters: Parameters) -> [Result] {
+            typealias Model = Parameters.Model
             let forecast = TimeoutForecast(
-                model, parameters, row.policies, on: link, after: PolicyTable.counts, inGroupOf: known)
+                Model.self, parameters, row.policies, on: link, after: PolicyTable.counts, inGroupOf: known)
             return row.names.enumerated().map { level, name in
                 Result(name: name, timeouts: forecast.timeouts.map { $0[level] }, mistakes: forecast.mistakes[level])
             }

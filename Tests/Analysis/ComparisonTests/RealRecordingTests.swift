@@ -19,8 +19,8 @@ struct `The default detector on a real recording` {
         var outages = 0
         for (node, arrivals) in zip(trace.nodes, trace.arrivalsByNode) where arrivals.count > 400 {
             let interval = node.interval
-            var sweep = ThresholdSweep<AdaptiveModel>(
-                AdaptiveModel.thresholds(for: Level.standard.map(\.policy)),
+            var sweep = PolicySweep<AdaptiveModel>(
+                AdaptiveModel.levelRules(for: Level.standard.map(\.policy)),
                 group: AdaptiveModel.makeGroupState(parameters))
             sweep.run(arrivals, with: AdaptiveModel(parameters), unit: interval, warmUp: 200)
             cost += sweep.costs[0]

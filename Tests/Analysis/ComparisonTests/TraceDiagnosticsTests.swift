@@ -62,7 +62,7 @@ import Testing
             return Arrival(gap: Int64(100e6 + 10e6 * (sum - 6)), step: 1)
         }
         let trace = RecordedArrivals.of("normal", nodes: [arrivals])
-        let walk = DetectorRun<NormalModel>(policy: .phi(3), parameters: .init(floor: 0))
+        let walk = DetectorRun(policy: .phi(3), model: .normal(floor: 0))
         let fit = Observation(of: walk, trace, lengths: [0.9, 1, 1.1, 1.2, 1.3], windows: []).fit
         // The shares of a standard normal distribution beyond −1 … 3.
         for (index, share) in [0.841345, 0.5, 0.158655, 0.022750, 0.001350].enumerated() {

@@ -13,9 +13,9 @@ private struct Fleet {
     var seconds = 9000.0
 
     func run(under policies: PolicyTable = PolicyTable(levels: Level.standard)) throws -> (
-        detector: Detector<AdaptiveModel>, log: SuspicionLog
+        detector: Detector, log: SuspicionLog
     ) {
-        var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
+        var detector = Detector(.init(levels: Level.standard, model: .adaptive()))
         var events: [Event] = []
         detector.apply(.policies(policies, at: Instant(nanoseconds: 0)), into: &events)
         var beats: [(at: Double, heartbeat: Heartbeat)] = []
@@ -135,7 +135,7 @@ extension PolicyTable {
         let path = temporaryPath()
         defer { unlink(path) }
         try ("time,status\n" + rows.joined()).write(toFile: path, atomically: false, encoding: .utf8)
-        var replay = TraceReplay<AdaptiveModel>(levels: Level.standard, model: .init())
+        var replay = TraceReplay(levels: Level.standard, model: .adaptive())
         try replay.run(TraceFile(path: path), onStep: { _ in })
         #expect(replay.findings.deaths.count == min(1, failures))
     }

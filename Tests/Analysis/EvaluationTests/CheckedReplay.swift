@@ -5,7 +5,7 @@ import PhiTraces
 import Testing
 
 /// A replay that checks every number it produces.
-struct CheckedReplay: ModelVisitor {
+struct CheckedReplay {
     typealias Outcome = (samples: Int, error: TraceError?)
 
     private let path: String
@@ -14,12 +14,12 @@ struct CheckedReplay: ModelVisitor {
     /// - Returns: The number of judged heartbeats, and the error that ended the replay, if any.
     @discardableResult
     static func run(_ path: String, _ choice: DetectorSpec) throws -> Outcome {
-        var replay = CheckedReplay(path: path, policy: .phi(choice.nativeThreshold ?? 8))
-        return try choice.open(&replay)
+        let replay = CheckedReplay(path: path, policy: .phi(choice.nativeThreshold ?? 8))
+        return try replay.run(choice)
     }
 
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Outcome {
-        var replay = TraceReplay<Model>(levels: [.suspect(policy)], model: parameters)
+    private func run(_ model: DetectorSpec) throws -> Outcome {
+        var replay = TraceReplay(levels: [.suspect(policy)], model: model)
         var failure: TraceError?
         var invalid = 0  // values of φ
         do {

@@ -9,7 +9,7 @@ import Testing
     /// All nodes beat each second, except that the second one loses ten heartbeats. The detector is away from second 80 to 90.
     private func run(_ followed: inout FollowedNodes) -> [NodeStatus] {
         let level = Level.suspect(.mistakes(MistakeBudget(.perHeartbeat(1e-3))))
-        var (detector, events) = (Detector<AdaptiveModel>(.init(levels: [level], model: .init())), [Event]())
+        var (detector, events) = (Detector(.init(levels: [level], model: .adaptive())), [Event]())
         for second in Array(UInt32(1)...80) + Array(90...100) {
             if second == 90 { detector.ignoreSilence(from: instant(80), to: instant(90)) }
             detector.advanceIdeally(before: instant(second), into: &events)

@@ -31,7 +31,7 @@ private struct Life {
 
 /// A detector that watches a life, and can be tuned on the way.
 private struct Watcher {
-    private(set) var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
+    private(set) var detector = Detector(.init(levels: Level.standard, model: .adaptive()))
     private(set) var events: [Event] = []
     private var sequence: UInt32 = 0
     private let node: NodeIdentity

@@ -5,9 +5,7 @@ import PhiTraces
 import Testing
 
 /// Punctual nodes with some short stalls and some long outages. All follows from a seed.
-private struct StalledFleet: ModelVisitor {
-    typealias Outcome = (QualityReport, suspicions: Int)
-
+private struct StalledFleet {
     var stalls = 0
     var outages = 0
     var levels = Level.standard
@@ -38,10 +36,10 @@ private struct StalledFleet: ModelVisitor {
         text += rows.sorted { $0.time < $1.time }.map(\.line).joined()
     }
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> (
+    func run(_ model: DetectorSpec) throws -> (
         QualityReport, suspicions: Int
     ) {
-        var replay = TraceReplay<Model>(levels: levels, model: parameters, question: question)
+        var replay = TraceReplay(levels: levels, model: model, question: question)
         try withFile(of: Array(text.utf8)) { try replay.run(TraceFile(path: $0)) { _ in } }
         return (replay.report(), replay.findings.costs.suspicions)
     }
@@ -50,11 +48,11 @@ private struct StalledFleet: ModelVisitor {
 @Suite struct `The judge of a replay` {
     @Test(arguments: seeds(20, quickly: 2)) func `finds the same outages for each detector`(seed: UInt64) throws {
         var fleet = StalledFleet(seed: seed, interval: 1, isTroubled: true)
-        fleet.question.standard = StandardDetector(model: .init())
+        fleet.question.standard = StandardDetector(model: .adaptive())
         for name in ["adaptive", "akka", "cassandra", "hazelcast", "fixed,timeout=3s"] {
             let detector = try DetectorSpec(parsing: name)
             fleet.levels = Level.standard(for: detector)
-            let (report, _) = try detector.open(&fleet)
+            let (report, _) = try fleet.run(detector)
             #expect(report.outages == fleet.outages, "\(name)")
             #expect(
                 name.hasPrefix("fixed") ? report.mistakes == fleet.stalls : report.mistakes <= fleet.stalls, "\(name)")
@@ -63,8 +61,8 @@ private struct StalledFleet: ModelVisitor {
 
     @Test(arguments: [1, 60, 299, 600, 3600, 86_400], seeds(3, quickly: 1))
     func `invents no suspicion at any interval`(interval: Int, seed: UInt64) throws {
-        var fleet = StalledFleet(seed: seed, interval: interval, isTroubled: false)
-        let (report, suspicions) = try DetectorSpec.adaptive(.init()).open(&fleet)
+        let fleet = StalledFleet(seed: seed, interval: interval, isTroubled: false)
+        let (report, suspicions) = try fleet.run(DetectorSpec.adaptive(.init()))
         #expect(suspicions == 0 && report.mistakes == 0 && report.outages == 0)
     }
 }

@@ -79,27 +79,25 @@ import Testing
     private static func policies() throws -> PolicyTable {
         PolicyTable(levels: [.suspect(.phi(2)), try Level(name: "evict", policy: .phi(5))])
     }
-    private static func detector<Model: ArrivalModel>(
-        _ parameters: Model.Parameters, _ policies: PolicyTable, _: Model.Type = Model.self
-    ) -> Detector<Model> {
-        var configuration = Detector<Model>.Configuration(
-            levels: policies.levels, model: parameters, retention: .seconds(60), seed: 5)
+    private static func detector(
+        _ model: DetectorSpec, _ policies: PolicyTable
+    ) -> Detector {
+        var configuration = Detector.Configuration(
+            levels: policies.levels, model: model, retention: .seconds(60), seed: 5)
         configuration.policies = policies
         (configuration.rules.all.hold, configuration.rules.all.onClose) = (HoldRule(), .intervals(2))
         return Detector(configuration)
     }
 
     /// Applies the inputs of `Day` to a detector, and records them in files of about `fileSize` bytes.
-    private struct Service: ModelVisitor {
-        typealias Outcome = [Event]
-
+    private struct Service {
         let folder: String
         let choice: DetectorSpec
         var fileSize: Int64 = 20_000
 
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> [Event] {
+        func run() throws -> [Event] {
             let policies = try policies()
-            var detector = detector(parameters, policies, model)
+            var detector = detector(choice, policies)
             var writer = try RecordingWriter(
                 folder: folder, limits: .init(file: fileSize), beginning(detector, at: Instant(nanoseconds: 0)))
             var (events, buffer) = ([Event](), RecordBuffer())
@@ -114,7 +112,7 @@ import Testing
             try writer.write(buffer)
             return events
         }
-        func beginning<Model>(_ detector: Detector<Model>, at now: Instant) -> SegmentStart {
+        func beginning(_ detector: Detector, at now: Instant) -> SegmentStart {
             var state = BinaryWriter()
             detector.write(to: &state)
             let header = RecordingHeader(
@@ -123,19 +121,16 @@ import Testing
             return SegmentStart(header, checkpoint: state.bytes)
         }
     }
-    private struct Once: ModelVisitor {
-        typealias Outcome = [Event]
-
+    private struct Once {
         let paths: [String]
         let choice: DetectorSpec
         var policy: Policy?
         var damages: [RecordingDamage] = []
         var samples = 0
 
-        mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> [Event]
-        {
-            var replay = RecordingReplay<Model>(
-                of: choice.description, model: parameters, question: ReplayQuestion(edit: policy.map { .whole($0) }))
+        mutating func run() throws -> [Event] {
+            var replay = RecordingReplay(
+                of: choice.description, model: choice, question: ReplayQuestion(edit: policy.map { .whole($0) }))
             var (events, damages) = ([Event](), [RecordingDamage]())
             try replay.run(RecordingReader(paths)) { event, _, _ in
                 events.append(event)
@@ -157,18 +152,18 @@ import Testing
     func `repeats the recorded decisions to the nanosecond`(text: String) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: text)
-        var service = Service(folder: folder, choice: choice)
-        let events = try choice.open(&service)
+        let service = Service(folder: folder, choice: choice)
+        let events = try service.run()
         #expect(events.count > 200)
         let files = try RecordingReader.files([folder])
         #expect(files.count > 5)
 
         var once = Once(paths: [folder], choice: choice)
-        #expect(try choice.open(&once) == events)
+        #expect(try once.run() == events)
         #expect(once.damages == [] && once.samples > 1000)
         // Each file starts with a checkpoint, so a replay can start at any file.
         var rest = Once(paths: Array(files.dropFirst(2)), choice: choice)
-        let later = try choice.open(&rest)
+        let later = try rest.run()
         #expect(later.count > 50 && later.elementsEqual(events.suffix(later.count)))
     }
 
@@ -176,27 +171,27 @@ import Testing
     func `under another policy makes that policy's decisions, for any number of files`(fileSize: Int64) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: "normal")
-        var service = Service(folder: folder, choice: choice, fileSize: fileSize)
-        let decided = try choice.open(&service)
+        let service = Service(folder: folder, choice: choice, fileSize: fileSize)
+        let decided = try service.run()
 
         let policy = Policy.phi(1)
         let policies = PolicyTable(
             levels: [Level.suspect(policy).set(by: .option), try Level(name: "evict", policy: .phi(5))])
-        var detector = Self.detector(NormalModel.Parameters(), policies, NormalModel.self)
+        var detector = Self.detector(DetectorSpec(NormalModel.Parameters()), policies)
         var expected: [Event] = []
         for input in Day(seed: 3, policies: policies, steps: 6000) {
             if let now = input.instant { detector.advanceIdeally(before: now, into: &expected) }
             detector.apply(input, into: &expected)
         }
         var what = Once(paths: [folder], choice: choice, policy: policy)
-        let events = try choice.open(&what)
+        let events = try what.run()
         #expect(events == expected)
         #expect(events != decided)
     }
 
     @Test func `counts no heartbeats of a backlog as lost`() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let detector = Self.detector(NormalModel.Parameters(), try Self.policies(), NormalModel.self)
+        let detector = Self.detector(DetectorSpec(NormalModel.Parameters()), try Self.policies())
         let service = Service(folder: folder, choice: DetectorSpec(NormalModel.Parameters()))
         var writer = try RecordingWriter(
             folder: folder, limits: .init(), service.beginning(detector, at: Instant(nanoseconds: 0)))
@@ -211,7 +206,7 @@ import Testing
             buffer.append(.heartbeats(burst, at: Instant(nanoseconds: .seconds(second))))
         }
         try writer.write(buffer)
-        var replay = RecordingReplay<NormalModel>(of: service.choice.description, model: .init())
+        var replay = RecordingReplay(of: service.choice.description, model: .normal())
         try replay.run(RecordingReader([folder])) { _, _, _ in
         } onDamage: { _ in
         } onStep: { _ in
@@ -223,7 +218,7 @@ import Testing
     @Test(arguments: [true, false], [true, false])
     func `keeps a death across a restart of the detector`(keepsState: Bool, returns: Bool) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let fresh = Self.detector(NormalModel.Parameters(), try Self.policies(), NormalModel.self)
+        let fresh = Self.detector(DetectorSpec(NormalModel.Parameters()), try Self.policies())
         let service = Service(folder: folder, choice: DetectorSpec(NormalModel.Parameters()))
         var detector = fresh
         var writer = try RecordingWriter(
@@ -248,7 +243,7 @@ import Testing
             }
             if !(37..<40).contains(second) { try writer.write(buffer) }
         }
-        var replay = RecordingReplay<NormalModel>(of: service.choice.description, model: .init())
+        var replay = RecordingReplay(of: service.choice.description, model: .normal())
         try replay.run(RecordingReader([folder]), onDamage: { _ in }, onStep: { _ in })
         let findings = try #require(replay.findings)
         #expect(findings.deaths.map(\.node) == (returns ? [] : ["db/1"]))
@@ -262,26 +257,26 @@ import Testing
     @Test func `continues after a damaged file`() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: "normal")
-        var service = Service(folder: folder, choice: choice)
-        let events = try choice.open(&service)
+        let service = Service(folder: folder, choice: choice)
+        let events = try service.run()
         let files = try RecordingReader.files([folder])
         var bytes = try Data(contentsOf: URL(fileURLWithPath: files[1]))
         bytes[bytes.count - 100] ^= 1
         try bytes.write(to: URL(fileURLWithPath: files[1]))
         var once = Once(paths: [folder], choice: choice)
-        let emitted = try choice.open(&once)
+        let emitted = try once.run()
         #expect(once.damages.map(\.path) == [files[1]])
         var rest = Once(paths: Array(files.dropFirst(2)), choice: choice)
-        let later = try choice.open(&rest)
+        let later = try rest.run()
         #expect(emitted.suffix(later.count) == events.suffix(later.count))
         #expect(emitted.count <= events.count)
     }
 
     @Test func `refuses a recording of another detector`() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        var service = Service(folder: folder, choice: DetectorSpec(NormalModel.Parameters()))
-        _ = try service.choice.open(&service)
+        let service = Service(folder: folder, choice: DetectorSpec(NormalModel.Parameters()))
+        _ = try service.run()
         var once = Once(paths: [folder], choice: DetectorSpec(NormalModel.Parameters(window: 7)))
-        #expect(throws: RecordingError.self) { try once.choice.open(&once) }
+        #expect(throws: RecordingError.self) { try once.run() }
     }
 }

@@ -6,7 +6,7 @@ import Testing
 @Suite struct `A suspicion` {
     /// One node that sends each second, with timeouts of 3 s and 10 s.
     private struct Life {
-        private var detector: Detector<AdaptiveModel>
+        private var detector: Detector
         private var events: [Event] = []
         private var (second, incarnation): (Int64, UInt32) = (0, 1)
         private let key = NodeKey(rawValue: 1)
@@ -14,7 +14,7 @@ import Testing
 
         init(levels: Int = 2) throws {
             let all = try [("suspect", 3), ("evict", 10)].map { try Level(name: $0, policy: Self.timeout($1)) }
-            detector = Detector(.init(levels: Array(all.prefix(levels)), model: .init(), retention: nil))
+            detector = Detector(.init(levels: Array(all.prefix(levels)), model: .adaptive(), retention: nil))
             detector.announce(try NodeIdentity(group: "a", name: "b"), key: key, at: now, into: &events)
             for _ in 0..<5 { beat(after: 1) }
         }

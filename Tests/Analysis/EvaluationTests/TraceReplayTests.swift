@@ -30,7 +30,7 @@ import Testing
     @Test func `suspects at the deadline and trusts at the arrival`() throws {
         var events: [Event] = []
         var deadlines: [Int64?] = []
-        var replay = TraceReplay<NormalModel>(levels: [.suspect(.phi(3))], model: .init(), interval: .seconds(1))
+        var replay = TraceReplay(levels: [.suspect(.phi(3))], model: .normal(), interval: .seconds(1))
         try replay.run(TraceFile(path: fixture("outage.csv"))) {
             events.append($0)
         } onStep: {
@@ -66,7 +66,7 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: path) }
         try ("node,seq,sent_ns,arrival_ns\n" + lines.joined()).write(toFile: path, atomically: false, encoding: .utf8)
         let reports = try [true, false].map { needsSteps in
-            var replay = TraceReplay<NormalModel>(levels: [.suspect(.phi(1))], model: .init(), needsSteps: needsSteps)
+            var replay = TraceReplay(levels: [.suspect(.phi(1))], model: .normal(), needsSteps: needsSteps)
             try replay.run(TraceFile(path: path)) { _ in }
             return replay.report()
         }
@@ -76,9 +76,9 @@ import Testing
 
     private func steps(
         of name: String, policy: Policy, interval: Duration? = nil
-    ) throws -> [TraceReplay<NormalModel>.Step] {
-        var steps: [TraceReplay<NormalModel>.Step] = []
-        var replay = TraceReplay<NormalModel>(levels: [.suspect(policy)], model: .init(), interval: interval)
+    ) throws -> [TraceReplay.Step] {
+        var steps: [TraceReplay.Step] = []
+        var replay = TraceReplay(levels: [.suspect(policy)], model: .normal(), interval: interval)
         try replay.run(TraceFile(path: fixture(name))) { steps.append($0) }
         return steps
     }
@@ -90,7 +90,7 @@ struct `Replays of real recordings` {
     @Test(arguments: cases(recordings, quicklyOneIn: 5)) func `end without an error, with valid deadlines`(path: String)
         throws
     {
-        var replay = TraceReplay<NormalModel>(levels: [.suspect()], model: .init())
+        var replay = TraceReplay(levels: [.suspect()], model: .normal())
         var (steps, invalid) = (0, 0)
         try replay.run(TraceFile(path: path)) { step in
             steps += 1

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
+import PhiTestSupport
 import PhiTraces
 import Testing
 
@@ -12,7 +13,7 @@ import Testing
         private var detector = Recorder.newDetector
         private var files: [[UInt8]] = []
         static let key = NodeKey(rawValue: 1)
-        private static var newDetector: Detector<NormalModel> { Detector(.init(levels: [.suspect()], model: .init())) }
+        private static var newDetector: Detector { Detector(.init(levels: [.suspect()], model: .normal())) }
 
         init() { beginFile(at: 0) }
 

@@ -106,7 +106,7 @@ extension DetectorInput {
     }
 
     private static func sharedJobs(of key: NodeKey) -> [SharedJob] {
-        var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), seed: 1))
+        var detector = Detector(.init(levels: Level.standard, model: .adaptive(), seed: 1))
         var events: [Event] = []
         detector.apply(.ping(JobPing(.succeeded, of: key), at: Instant(nanoseconds: 1)), into: &events)
         return [detector.inspector.sharedJob(of: key)].compactMap(\.self)

@@ -4,13 +4,13 @@ import PhiTestSupport
 
 /// The default detector, for tests that give it each heartbeat themselves. Its nodes form one group, and times are nanoseconds.
 struct DefaultDetector {
-    var detector: Detector<AdaptiveModel>
+    var detector: Detector
     var events: [Event] = []
 
     init(policy: String? = nil) throws {
         let parameters = AdaptiveModel.Parameters(profile: NetworkProfile.any?.lateness)
         let levels = try policy.map { [Level.suspect(try Policy(parsing: $0))] } ?? Level.standard
-        detector = Detector(.init(levels: levels, model: parameters))
+        detector = Detector(.init(levels: levels, model: .adaptive(parameters)))
     }
 
     mutating func hear(_ name: String, _ sequence: Int64, sent: Int64? = nil, announcing interval: Int64, at now: Int64)

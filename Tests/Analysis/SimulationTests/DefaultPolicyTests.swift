@@ -5,7 +5,7 @@ import Testing
 
 /// A detector with the settings that a service has by default, and nodes of one group.
 private struct Fleet {
-    private(set) var detector: Detector<AdaptiveModel>
+    private(set) var detector: Detector
     private(set) var events: [Event] = []
     private var sequences: [Int: UInt32] = [:]
 
@@ -16,8 +16,9 @@ private struct Fleet {
     init(_ policies: String...) throws { try self.init(policies) }
     init(_ policies: [String]) throws {
         let stated = try Self.levels(policies)
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: stated.isEmpty ? Level.standard : stated, model: .init(profile: NetworkProfile.any?.lateness),
+        var configuration = Detector.Configuration(
+            levels: stated.isEmpty ? Level.standard : stated,
+            model: .adaptive(.init(profile: NetworkProfile.any?.lateness)),
             retention: .hours(24))
         configuration.rules.all.joinWithin = .seconds(60)
         (configuration.rules.all.stretchesRetention, configuration.rules.all.stretchesJoinWithin) = (true, true)

@@ -7,7 +7,7 @@ import Testing
 private struct SimulatedVantagePoint {
     enum Fault: CaseIterable { case paused, restarting, cutOff, lossy, holding, feedBehind }
     var fault: Fault?
-    private var detector = Detector<AdaptiveModel>(.init(levels: [Level.standard[0]], model: .init()))
+    private var detector = Detector(.init(levels: [Level.standard[0]], model: .adaptive()))
     private var feed: [FeedSubscriber.Item] = []
 
     /// One second.

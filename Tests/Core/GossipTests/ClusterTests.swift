@@ -13,8 +13,8 @@ import Testing
     ) throws -> GossipCluster {
         var configuration = GossipAgent.Configuration()
         configuration.maxBytes = maxBytes
-        var watching = Detector<AdaptiveModel>.Configuration(
-            levels: Level.standard, model: .init(profile: NetworkProfile.any?.lateness))
+        var watching = Detector.Configuration(
+            levels: Level.standard, model: .adaptive(.init(profile: NetworkProfile.any?.lateness)))
         watching.rules.all.hold = HoldRule()
         watching.rules.all.confirmations = confirmations
         return try GossipCluster(of: size, configuration, detectors: detectors, watching: watching, seed: seed)

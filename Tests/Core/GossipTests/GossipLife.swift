@@ -35,8 +35,8 @@ struct GossipLife {
     init(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let size = Int.random(in: 0..<4, using: &random) == 0 ? 24 : Int.random(in: 4...10, using: &random)
-        var watching = Detector<AdaptiveModel>.Configuration(
-            levels: Level.standard, model: .init(profile: NetworkProfile.any?.lateness))
+        var watching = Detector.Configuration(
+            levels: Level.standard, model: .adaptive(.init(profile: NetworkProfile.any?.lateness)))
         watching.rules.all.hold = HoldRule()
         watching.rules.all.joinWithin = 5 * Self.second
         var network = GossipNetwork()

@@ -15,7 +15,7 @@ import Testing
         var (configuration, network) = (GossipAgent.Configuration(), GossipNetwork())
         configuration.maxBytes = maxBytes
         (configuration.retention, network.clockError) = (retention * second, clockError)
-        let watching = Detector<AdaptiveModel>.Configuration(levels: Level.standard, model: .init())
+        let watching = Detector.Configuration(levels: Level.standard, model: .adaptive())
         return try GossipCluster(of: size, configuration, detectors: 0, watching: watching, network: network, seed: 1)
     }
 

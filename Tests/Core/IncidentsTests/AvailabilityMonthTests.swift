@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiTestSupport
 import Testing
 
 private let (minute, day): (Int64, Int64) = (60_000_000_000, 86_400_000_000_000)
@@ -16,7 +17,7 @@ private struct SimulatedMonth {
         var heartbeat: Heartbeat
         var silentUntil: Int64 = 0
     }
-    private var detector: Detector<NormalModel>
+    private var detector: Detector
     private var nodes: [Node]
     private var random: SplitMix64
     private(set) var events: [EventMessage] = []
@@ -24,7 +25,7 @@ private struct SimulatedMonth {
     private var now: Int64 = 0
 
     init(seed: UInt64) {
-        var configuration = Detector<NormalModel>.Configuration(levels: Self.levels, model: .init(floor: 0.1))
+        var configuration = Detector.Configuration(levels: Self.levels, model: .normal(floor: 0.1))
         configuration.rules.all.hold = HoldRule(maxDuration: 20 * minute)
         (detector, random) = (Detector(configuration), SplitMix64(seed: seed))
         nodes = (0..<16).map { number in

@@ -42,8 +42,8 @@ struct ProbedWorld {
     private(set) var notes: [ProberNote] = []
     private(set) var followed: Set<ProbeDiscovery.Query> = []
     private var prober: ProbedFleet?
-    private var detector: Detector<AdaptiveModel>?
-    private var stopped: (detector: Detector<AdaptiveModel>, at: Instant)?
+    private var detector: Detector?
+    private var stopped: (detector: Detector, at: Instant)?
     private var steps: [(at: Int64, step: Step)] = []
     private var senders: [Int: Sender] = [:]
     private var isSubscribed = false
@@ -89,7 +89,7 @@ struct ProbedWorld {
     }
 
     mutating func startDetector(restoring: Bool) {
-        var next = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
+        var next = Detector(.init(levels: Level.standard, model: .adaptive()))
         var events: [Event] = []
         if restoring, let (before, stop) = stopped {
             for node in before.inspector.persistedNodes(from: 0, limit: .max, at: stop).page {
@@ -215,7 +215,7 @@ struct ProbedWorld {
         }
     }
 
-    private mutating func withDetector(_ body: (inout Detector<AdaptiveModel>, Instant, inout [Event]) -> Void) {
+    private mutating func withDetector(_ body: (inout Detector, Instant, inout [Event]) -> Void) {
         guard var present = detector.take() else { return }
         var events: [Event] = []
         body(&present, instant, &events)

@@ -25,8 +25,8 @@ extension FuzzTarget {
         ]
     } parse: { bytes in
         try withFile(of: withRightChecksums(bytes)) { path in
-            var replay = Replay(path: path, detector: try RecordingReader.header(of: [path]).detector)
-            try DetectorSpec(parsing: replay.detector).open(&replay)
+            let replay = Replay(path: path, detector: try RecordingReader.header(of: [path]).detector)
+            try replay.run(DetectorSpec(parsing: replay.detector))
             try ArrivalFile(path).open().forEachArrival(onNote: { _ in }, { _ in })
         }
     }
@@ -74,8 +74,8 @@ extension FuzzTarget {
 
     private static let restarts = checkpoints.map { name, checkpoint in
         Result {
-            var restart = Restart(original: checkpoint)
-            return try DetectorSpec(parsing: String(name.prefix { $0 != ":" })).open(&restart)
+            let restart = Restart(original: checkpoint)
+            return try restart.run(DetectorSpec(parsing: String(name.prefix { $0 != ":" })))
         }
     }
 
@@ -145,36 +145,34 @@ extension FuzzTarget {
     }
 }
 
-private struct Replay: ModelVisitor {
-    typealias Outcome = Void
-
+private struct Replay {
     let path, detector: String
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-        var replay = RecordingReplay<Model>(of: detector, model: parameters)
+    func run(_ model: DetectorSpec) throws {
+        var replay = RecordingReplay(of: detector, model: model)
         try replay.run(RecordingReader([path]), onDamage: { _ in }, onStep: { _ in })
         _ = replay.report()
     }
 }
 
 /// Restores a detector, a node, or its group from a state, and lets the node beat and fall silent.
-private struct Restart: ModelVisitor {
+private struct Restart {
     typealias Outcome = @Sendable (_ state: [UInt8]) throws -> Void
 
     /// The checkpoint of the detector that wrote the seeds.
     let original: [UInt8]
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Outcome {
+    func run(_ model: DetectorSpec) throws -> Outcome {
         var reader = BinaryReader(original)
         let (writer, start) = (
-            try Detector<Model>(model: parameters, from: &reader), Instant(nanoseconds: 5_000_000_000)
+            try Detector(model: model, from: &reader), Instant(nanoseconds: 5_000_000_000)
         )
         let node = try accepted(
             writer.inspector.persistedNodes(from: 0, limit: 9, at: start).page.first { $0.identity.name == "a" })
         let (identity, key) = (node.identity, node.key)
         return { state in
             var reader = BinaryReader(state)
-            let whole = try? Detector<Model>(model: parameters, from: &reader)
+            let whole = try? Detector(model: model, from: &reader)
             var detector = whole ?? Detector(writer.configuration)
             var (now, events) = (start, [Event]())
             if whole == nil {

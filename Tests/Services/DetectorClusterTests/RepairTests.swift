@@ -57,7 +57,7 @@ import Testing
         cluster.kill("a")
         cluster.settle()
         #expect(cluster.members["b"]?.dequeueRequests().contains(.reportSilence(node)) == true)
-        var (detector, events) = (Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init())), [Event]())
+        var (detector, events) = (Detector(.init(levels: Level.standard, model: .adaptive())), [Event]())
         detector.announce(node, key: NodeKey(of: node), at: cluster.now, into: &events)
         let status = try #require(detector.status(of: NodeKey(of: node), at: cluster.now))
         let silence = ClusterLink.Silence(status, joinWithin: isExpected ? .seconds(60) : nil, at: cluster.now)

@@ -26,7 +26,7 @@ import Testing
     private static let spec = DetectorSpec.adaptive(.init())
 
     private let policies: PolicyTable
-    private let first: Detector<AdaptiveModel>
+    private let first: Detector
     private var inputs: [DetectorInput] = []
     private let start = Instant(nanoseconds: 0)
     private let end = Instant(nanoseconds: .seconds(120))
@@ -34,7 +34,7 @@ import Testing
     init() throws {
         let levels = try [("suspect", 3), ("evict", 20)].map { try Level(name: $0, policy: Self.timeout($1)) }
         policies = PolicyTable(levels: levels)
-        first = Detector(.init(levels: levels, model: .init()))
+        first = Detector(.init(levels: levels, model: .adaptive()))
         let nodes = try Self.silences.keys.sorted().map { try NodeIdentity(group: "lab", name: $0) }
         inputs = nodes.map { [start] in .announcement($0, NodeKey(of: $0), at: start) }
         for tenth in 0..<1200 as Range<Int64> {
@@ -66,7 +66,8 @@ import Testing
         var recent = RecentInputs(from: first, at: start)
         for input in inputs { recent.append(input) }
         let question = WhatIf(
-            recent: recent, request: WhatIfRequest(policy: policy), level: level, policies: policies, nodes: [],
+            model: first.model, recent: recent, request: WhatIfRequest(policy: policy), level: level,
+            policies: policies, nodes: [],
             now: end)
         return try question.replay().answer(
             after: FleetPast(SuspicionLog(), from: 0, to: 0, causesAlerts: false), AlertRule(.init()))
@@ -115,7 +116,7 @@ import Testing
         for policy in [nil, try Self.timeout(3)] {
             var question = ReplayQuestion(edit: policy.map { .whole($0) })
             question.waits.stated[.everyone] = .seconds(10)
-            var replay = RecordingReplay<AdaptiveModel>(of: Self.spec.description, model: .init(), question: question)
+            var replay = RecordingReplay(of: Self.spec.description, model: .adaptive(), question: question)
             var digest = ReplayDigest()
             try replay.run(RecordingReader([folder])) { damage in
                 Issue.record("\(damage)")
@@ -133,7 +134,7 @@ import Testing
             #expect(listed.ranges(of: "<th scope=\"row\">lab/").count == 3)
         }
 
-        var arrivals = TraceReplay<AdaptiveModel>(levels: policies.levels, model: .init())
+        var arrivals = TraceReplay(levels: policies.levels, model: .adaptive())
         try arrivals.run(try ArrivalFile(folder).open()) { _ in }
         #expect(counts(arrivals.report()) == Self.expected)
     }

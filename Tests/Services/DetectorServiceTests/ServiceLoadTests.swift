@@ -41,7 +41,7 @@ import Testing
         }
         func restore() throws -> (nodes: Int, unread: Int) {
             let (store, found) = try open()
-            var detector = Detector<NormalModel>(.init(levels: [.suspect()], model: .init(), seed: 1))
+            var detector = Detector(.init(levels: [.suspect()], model: .normal(), seed: 1))
             let deadlines = NodeRecovery.RejoinDeadlines(now: at(0), soonest: at(1), latest: at(2))
             let result = NodeRecovery(found, levels: detector.levels).restore(
                 into: &detector, of: .whole, from: store, deadlines, civilOffset: 0, logger: Logger(label: "test"))
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `compares a proposal with the current policies, not with those of the past`() throws {
-        var configuration = Detector<NormalModel>.Configuration(levels: [.suspect(.phi(1))], model: .init(), seed: 1)
+        var configuration = Detector.Configuration(levels: [.suspect(.phi(1))], model: .normal(), seed: 1)
         configuration.policies = PolicyTable(levels: [.suspect(.phi(1))])
         var recent = RecentInputs(from: Detector(configuration), at: at(0))
         let identity = try NodeIdentity(group: "g", name: "n")
@@ -98,7 +98,8 @@ import Testing
         func mistakes(under policy: Policy) throws -> (before: Int, after: Int) {
             let request = WhatIfRequest(policy: policy)
             let answer = try WhatIf(
-                recent: recent, request: request, level: 0, policies: policies, nodes: [], now: at(now)
+                model: .normal(), recent: recent, request: request, level: 0, policies: policies, nodes: [],
+                now: at(now)
             ).replay().replayed
             return (answer.before.mistakes, answer.after.mistakes)
         }

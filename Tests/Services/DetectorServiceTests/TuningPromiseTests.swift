@@ -80,9 +80,9 @@ private struct TroubledFleet {
             beats.sorted { $0.at < $1.at }.map { .heartbeats([$0.heartbeat], at: $0.at) } + [.advance(to: Self.end)]
     }
 
-    var newDetector: Detector<AdaptiveModel> { Detector(.init(levels: policies.levels, model: .init())) }
+    var newDetector: Detector { Detector(.init(levels: policies.levels, model: .adaptive())) }
 
-    func run(under policies: PolicyTable) -> (detector: Detector<AdaptiveModel>, events: [Event]) {
+    func run(under policies: PolicyTable) -> (detector: Detector, events: [Event]) {
         var detector = newDetector
         var events: [Event] = []
         detector.apply(.policies(policies, at: Instant(nanoseconds: 0)), into: &events)
@@ -188,7 +188,7 @@ private struct TroubledFleet {
         for input in fleet.inputs { whole.append(input) }
         for recent in seconds > 6 ? [whole, nil] : [whole] {
             let question = WhatIf(
-                recent: recent, request: request, level: 0, policies: fleet.policies,
+                model: .adaptive(), recent: recent, request: request, level: 0, policies: fleet.policies,
                 nodes: detector.tunedNodes { _ in true }, now: TroubledFleet.end)
             let effect = try #require(
                 try question.replay().answer(after: fleet.past(of: events), AlertRule(TroubledFleet.configuration))

@@ -66,9 +66,9 @@ import Testing
         let nodes = try store.learnedNodes
         #expect(Set(nodes.compactMap(\.identity?.name)) == ["node-1", "node-2", "dead", "resting", "gone", "back"])
         #expect(Set(nodes.map(\.model) + found.groups.map(\.model)) == ["adaptive/2 node/1"])
-        #expect(AdaptiveModel.canRead("adaptive/2 node/1"))
+        #expect(DetectorSpec.adaptive().canRead("adaptive/2 node/1"))
         // All of it is read: each node continues with its samples.
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect()], model: .init(), seed: 1))
+        var detector = Detector(.init(levels: [.suspect()], model: .adaptive(), seed: 1))
         var events: [Event] = []
         let now = Instant(nanoseconds: 0)
         for group in found.groups { try detector.restore(group: group.group, bytes: group.state, version: group.model) }

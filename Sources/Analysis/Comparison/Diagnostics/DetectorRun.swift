@@ -3,9 +3,9 @@ import PhiAccrual
 /// Runs one `Detector` through a trace, heartbeat by heartbeat.
 ///
 /// Nodes are not announced by name, so all of them are in one group.
-struct DetectorRun<Model: ArrivalModel> {
+struct DetectorRun {
     let policy: Policy
-    let parameters: Model.Parameters
+    let model: DetectorSpec
     /// They decide about the default maximum of the timeout.
     var laterLevels: [Level] = []
 
@@ -33,11 +33,11 @@ struct DetectorRun<Model: ArrivalModel> {
     }
 
     func run(
-        _ trace: RecordedArrivals, before: (Step, Detector<Model>) -> Void,
-        after: (Step, Detector<Model>) -> Void = { _, _ in }
+        _ trace: RecordedArrivals, before: (Step, Detector) -> Void,
+        after: (Step, Detector) -> Void = { _, _ in }
     ) {
-        var detector = Detector<Model>(
-            .init(levels: [.suspect(policy)] + laterLevels, model: parameters, capacity: Int(Int32.max)))
+        var detector = Detector(
+            .init(levels: [.suspect(policy)] + laterLevels, model: model, capacity: Int(Int32.max)))
         var events: [Event] = []
         var nodes = [NodeState](repeating: NodeState(), count: trace.nodes.count)
         for (index, (heartbeat, now)) in zip(trace.heartbeats, trace.times).enumerated() {

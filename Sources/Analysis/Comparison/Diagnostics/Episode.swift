@@ -88,7 +88,7 @@ struct WindowTrack {
     private(set) var deadlines: [Int64] = []
     private(set) var suspected: [ClosedRange<Int64>] = []
 
-    mutating func note<Model>(before step: DetectorRun<Model>.Step, _ detector: Detector<Model>, _ window: Window) {
+    mutating func note(before step: DetectorRun.Step, _ detector: Detector, _ window: Window) {
         guard step.node == window.node, step.now >= window.shown.lowerBound,
             step.last <= window.shown.upperBound
         else { return }
@@ -102,7 +102,7 @@ struct WindowTrack {
         }
     }
 
-    mutating func note<Model>(after step: DetectorRun<Model>.Step, _ detector: Detector<Model>, _ window: Window) {
+    mutating func note(after step: DetectorRun.Step, _ detector: Detector, _ window: Window) {
         guard step.node == window.node, step.now <= window.shown.upperBound else { return }
         notePhi(at: step.now, step, detector, window)
         if let deadline = detector.deadline(of: step.key)?.nanoseconds, window.shown.contains(deadline) {
@@ -110,9 +110,7 @@ struct WindowTrack {
         }
     }
 
-    private mutating func notePhi<Model>(
-        at time: Int64, _ step: DetectorRun<Model>.Step, _ detector: Detector<Model>, _ window: Window
-    ) {
+    private mutating func notePhi(at time: Int64, _ step: DetectorRun.Step, _ detector: Detector, _ window: Window) {
         guard window.shown.contains(time),
             let reached = detector.phi(of: step.key, at: Instant(nanoseconds: time))
         else { return }

@@ -79,7 +79,7 @@ struct GapFitRecorder {
 
     var fit: GapFit { GapFit(lengths: lengths, average: average.shares, atEnd: atEnd.shares) }
 
-    mutating func note<Model>(after step: DetectorRun<Model>.Step, _ detector: Detector<Model>) {
+    mutating func note(after step: DetectorRun.Step, _ detector: Detector) {
         guard step.isJudged else { return }
         judged += 1
         let isLast = step.number == counts[step.node] - 1

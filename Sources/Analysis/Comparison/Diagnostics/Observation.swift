@@ -7,8 +7,8 @@ struct Observation {
     let fit: GapFit
     let tracks: [WindowTrack]
 
-    init<Model: ArrivalModel>(
-        of run: DetectorRun<Model>, _ trace: RecordedArrivals, lengths: [Double], windows: [Window]
+    init(
+        of run: DetectorRun, _ trace: RecordedArrivals, lengths: [Double], windows: [Window]
     ) {
         var reached: [Double] = []
         var recorder = GapFitRecorder(lengths, trace)

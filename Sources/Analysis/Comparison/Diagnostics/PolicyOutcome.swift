@@ -19,8 +19,8 @@ package struct PolicyOutcome: Sendable {
     private init(of policy: Policy, on trace: RecordedArrivals) {
         isDefault = policy == Level.standard.first?.policy
         var (recorder, previous) = (QualityRecorder(warmUp: DetectorComparison.warmUp), Int64?.none)
-        DetectorRun<AdaptiveModel>(
-            policy: policy, parameters: .init(), laterLevels: isDefault ? Array(Level.standard.dropFirst()) : []
+        DetectorRun(
+            policy: policy, model: .adaptive(), laterLevels: isDefault ? Array(Level.standard.dropFirst()) : []
         ).run(trace) { step, detector in
             previous = step.endsOutage ? nil : detector.deadline(of: step.key)?.nanoseconds
         } after: { step, detector in

@@ -48,11 +48,11 @@ package struct TraceDiagnostics: Sendable {
         policies = PolicyOutcome.all(on: trace)
 
         let chosen = curves.map { ChosenPoint(in: $0) }
-        func run<Model>(_ model: Model.Type, _ name: String, _ parameters: Model.Parameters) -> DetectorRun<Model> {
+        func run(_ name: String, _ model: DetectorSpec) -> DetectorRun {
             let policy = chosen.first { $0.detector == name }?.policy ?? .phi(8)
-            return DetectorRun(policy: policy, parameters: parameters)
+            return DetectorRun(policy: policy, model: model)
         }
-        let adaptive = run(AdaptiveModel.self, "adaptive", .init())
+        let adaptive = run("adaptive", .adaptive())
         var mistakes: [Mistake] = []
         adaptive.run(trace) { step, _ in
             guard step.isJudged, step.isLate else { return }
@@ -61,7 +61,7 @@ package struct TraceDiagnostics: Sendable {
         self.mistakes = mistakes.count
         let windows = mistakes.spread(Self.maxEpisodes).map { Window(around: $0, in: trace) }
 
-        func observe<Model>(_ run: DetectorRun<Model>) -> Observation {
+        func observe(_ run: DetectorRun) -> Observation {
             Observation(of: run, trace, lengths: lengths, windows: windows)
         }
         let lengths = gaps.lengths
@@ -70,8 +70,8 @@ package struct TraceDiagnostics: Sendable {
         let exponential = DetectorRegistry.comparedParameters(ExponentialModel.Parameters.self, interval: unit)
         let observations = [
             ("adaptive", observe(adaptive)),
-            ("normal", observe(run(NormalModel.self, "normal", normal))),
-            ("exponential", observe(run(ExponentialModel.self, "exponential", exponential))),
+            ("normal", observe(run("normal", DetectorSpec(normal)))),
+            ("exponential", observe(run("exponential", DetectorSpec(exponential)))),
         ]
         views = observations.map { name, observation in
             let point = chosen.first { $0.detector == name }

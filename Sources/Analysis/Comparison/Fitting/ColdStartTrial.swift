@@ -19,10 +19,10 @@ package struct ColdStartTrial: Hashable, Sendable {
         _ sample: ColdStartSample, under policies: [Policy], profile: LatenessProfile?
     ) -> [ColdStartTrial] {
         let parameters = AdaptiveModel.Parameters(profile: profile)
-        let thresholds = policies.map(AdaptiveModel.threshold(for:))
+        let rules = policies.map(AdaptiveModel.levelRule(for:))
         var trials = Array(repeating: ColdStartTrial(), count: policies.count)
         for arrivals in sample.starts {
-            var sweep = ThresholdSweep<AdaptiveModel>(thresholds, group: AdaptiveModel.makeGroupState(parameters))
+            var sweep = PolicySweep<AdaptiveModel>(rules, group: AdaptiveModel.makeGroupState(parameters))
             sweep.run(
                 arrivals, with: AdaptiveModel(parameters), announcedInterval: Int64(ColdStartSample.interval),
                 unit: ColdStartSample.interval, warmUp: 0)

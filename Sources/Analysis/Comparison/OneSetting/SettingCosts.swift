@@ -53,8 +53,8 @@ extension SettingCosts {
 
         func cost(ofFirst levels: [Policy]) -> (mistakes: Int, timeout: Double) {
             let parameters = AdaptiveModel.Parameters(profile: NetworkProfile.any?.lateness)
-            var sweep = ThresholdSweep<AdaptiveModel>(
-                AdaptiveModel.thresholds(for: levels), group: AdaptiveModel.makeGroupState(parameters),
+            var sweep = PolicySweep<AdaptiveModel>(
+                AdaptiveModel.levelRules(for: levels), group: AdaptiveModel.makeGroupState(parameters),
                 blocks: units.count)
             sweep.run(trace.heartbeats, ofNodes: units.count, with: AdaptiveModel(parameters), unit: 1, blocks: blocks)
             let costs = units.indices.map { sweep.costs[$0 * levels.count] }

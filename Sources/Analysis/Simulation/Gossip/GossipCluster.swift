@@ -75,7 +75,7 @@ package struct GossipCluster {
     ///   - detectors: How many of them have a detector.
     package init(
         of size: Int, _ configuration: GossipAgent.Configuration, detectors: Int,
-        watching: Detector<AdaptiveModel>.Configuration, network: GossipNetwork = GossipNetwork(), seed: UInt64
+        watching: Detector.Configuration, network: GossipNetwork = GossipNetwork(), seed: UInt64
     ) throws {
         self.network = network
         (self.configuration, random) = (configuration, SplitMix64(seed: seed))

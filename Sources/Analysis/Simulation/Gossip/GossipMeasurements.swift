@@ -6,10 +6,10 @@ import PhiGossip
 package struct GossipMeasurements {
     package var configuration = GossipAgent.Configuration()
     /// Of each agent's detector.
-    package var detector: Detector<AdaptiveModel>.Configuration
+    package var detector: Detector.Configuration
     package var seed: UInt64 = 1
 
-    package init(watching detector: Detector<AdaptiveModel>.Configuration) { self.detector = detector }
+    package init(watching detector: Detector.Configuration) { self.detector = detector }
 
     private static let second: Int64 = 1_000_000_000
 

@@ -4,7 +4,7 @@ import PhiGossip
 
 /// The real detector of one simulated agent, and what it said.
 package struct GossipObserver {
-    package private(set) var detector: Detector<AdaptiveModel>
+    package private(set) var detector: Detector
     package private(set) var events: [Event] = []
     private var heartbeats = GossipHeartbeats()
     /// How many events were searched for forgotten nodes.
@@ -16,7 +16,7 @@ package struct GossipObserver {
     /// Deadlines wait until then, because the agent may not have read everything that arrived in its pause.
     private var recoversUntil = Instant(nanoseconds: .min)
 
-    init(_ configuration: Detector<AdaptiveModel>.Configuration) { detector = Detector(configuration) }
+    init(_ configuration: Detector.Configuration) { detector = Detector(configuration) }
 
     mutating func advance(to now: Instant) {
         if now >= recoversUntil { detector.advance(to: now, into: &events) }

@@ -5,13 +5,13 @@ import PhiBinaryCoding
 /// A price or a budget chooses a point on the fitted distribution. The threshold is the φ of that point. The level keeps the point as
 /// a lateness, so that most heartbeats get their timeout from one multiplication.
 package struct AdaptiveLevel: Sendable {
-    /// The time from the last arrival to the suspicion, in nanoseconds. It is nil while the interval is not known.
-    private(set) var timeout: Int64?
+    /// The time from the last arrival to the suspicion. It is nil while the interval is not known.
+    private(set) var timeout: Nanoseconds?
     private(set) var basis = TimeoutBasis.rule
     /// Whether the provisional budget of a young node is in force.
     private(set) var isYoung = false
     /// The lateness at which φ reaches the threshold. It is nil until a price or a budget has chosen it.
-    private(set) var threshold: Lateness?
+    private(set) var latenessAtThreshold: Lateness?
     private(set) var controller = BudgetController()
 
     /// The histogram ends after this many intervals at the narrowest scale.
@@ -36,7 +36,7 @@ package struct AdaptiveLevel: Sendable {
         if let provisional {
             chosen = min(chosen, gaps.lateness(allowing: Float(provisional), within: maximum))
         }
-        threshold = chosen
+        latenessAtThreshold = chosen
     }
 
     /// Tells the controller of a budget whether the timeout has covered a gap.
@@ -59,7 +59,7 @@ package struct AdaptiveLevel: Sendable {
         if isEvidence, !isYoung { controller.steer(after: outcome, budget: Float(budget)) }
     }
 
-    @inline(always) mutating func wait(for timeout: Int64?, because basis: TimeoutBasis) {
+    @inline(always) mutating func wait(for timeout: Nanoseconds?, because basis: TimeoutBasis) {
         self.timeout = timeout
         self.basis = basis
     }
@@ -70,7 +70,7 @@ extension AdaptiveLevel: BinaryCodable {
         writer.write(timeout)
         writer.write(basis.rawValue)
         writer.write(isYoung)
-        writer.write(threshold) { $0.write($1) }
+        writer.write(latenessAtThreshold) { $0.write($1) }
         writer.write(controller)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -84,7 +84,7 @@ extension AdaptiveLevel: BinaryCodable {
         }
         basis = stored
         isYoung = try reader.bool()
-        threshold = try reader.optional { reader throws(CorruptData) in try reader.float() }
+        latenessAtThreshold = try reader.optional { reader throws(CorruptData) in try reader.float() }
         controller = try reader.state()
     }
 }

@@ -11,12 +11,14 @@ extension AdaptiveModel {
         package typealias Model = AdaptiveModel
         package static let detectorName = "adaptive"
         package static let named: [NamedParameter<Self>] = []
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<AdaptiveModel> }
 
     package static let usesPolicy = true
     package static func refusal(of policy: Policy) -> String? { nil }
-    package static func threshold(for policy: Policy) -> TimeoutRule { TimeoutRule(policy) }
-    package static func thresholds(for policies: [Policy]) -> [TimeoutRule] { TimeoutRule.rules(of: policies) }
+    package static func levelRule(for policy: Policy) -> TimeoutRule { TimeoutRule(policy) }
+    package static func levelRules(for policies: [Policy]) -> [TimeoutRule] { TimeoutRule.rules(of: policies) }
     package static func levelState(of rule: TimeoutRule) -> AdaptiveLevel {
         AdaptiveLevel(isYoung: rule.initially != nil)
     }
@@ -24,22 +26,36 @@ extension AdaptiveModel {
         GroupLateness(profile: parameters.profile)
     }
 
-    package func timeout(until rule: TimeoutRule, in level: AdaptiveLevel) -> Int64? { level.timeout }
-    package func timeoutBasis(in level: AdaptiveLevel) -> TimeoutBasis { level.basis }
-    package func isBudgetInfeasible(in level: AdaptiveLevel) -> Bool { level.controller.isInfeasible }
+    package func timeout(under rule: TimeoutRule, in level: AdaptiveLevel) -> Nanoseconds? { level.timeout }
+    package static func isBudgetInfeasible(in level: AdaptiveLevel) -> Bool { level.controller.isInfeasible }
 
-    package func intervalOfBounds(under rule: TimeoutRule) -> Int64? {
+    package func grounds(ofLevel level: Int, under rules: Span<TimeoutRule>, in state: AdaptiveLevel) -> TimeoutGrounds
+    {
+        TimeoutGrounds(
+            basis: state.basis, maximum: maximumTimeout(atLevel: level, under: rules),
+            provisionalBudget: provisionalBudget(of: rules[level], in: state))
+    }
+
+    package func adaptiveNode(rules: @autoclosure () -> [TimeoutRule], levels: @autoclosure () -> [AdaptiveLevel])
+        -> AdaptiveNode?
+    {
+        AdaptiveNode(model: self, rules: rules(), levels: levels())
+    }
+
+    package func intervalOfBounds(under rule: TimeoutRule) -> Nanoseconds? {
         pace.isKnown ? bounds.interval(under: rule).wholeNanoseconds : nil
     }
 
-    package func maximumTimeout(atLevel level: Int, under rules: Span<TimeoutRule>) -> Int64? {
+    package func maximumTimeout(atLevel level: Int, under rules: Span<TimeoutRule>) -> Nanoseconds? {
         guard pace.isKnown else { return nil }
         var bounds = bounds
         for index in 0...level { bounds.enterLevel(under: rules[index]) }
         return bounds.maximum == .max ? nil : bounds.maximum
     }
 
-    package func shortfall(of rule: TimeoutRule, in level: AdaptiveLevel, within maximum: Int64?) -> BudgetShortfall? {
+    package func shortfall(of rule: TimeoutRule, in level: AdaptiveLevel, within maximum: Nanoseconds?)
+        -> BudgetShortfall?
+    {
         guard rule.isBudget, pace.isKnown else { return nil }
         let budget = rule.statedBudget(interval: pace.mean)
         let rate = min(1, max(budget, Double(level.controller.unavoidableRate)))

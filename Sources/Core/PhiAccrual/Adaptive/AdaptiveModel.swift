@@ -13,7 +13,7 @@ import PhiBinaryCoding
 /// `AdaptiveLevel` chooses a threshold on the distribution, and `TimeoutBounds` keeps the timeout within the policy and the `Contract`.
 /// `docs/internals/arithmetic.md` has the main formulas, and `tools/reference/adaptive.py` is a short second implementation.
 package struct AdaptiveModel: ArrivalModel {
-    package typealias Threshold = TimeoutRule
+    package typealias LevelRule = TimeoutRule
     package typealias LevelState = AdaptiveLevel
     package typealias GroupState = GroupLateness
 
@@ -87,17 +87,17 @@ package struct AdaptiveModel: ArrivalModel {
         }
     }
 
-    package mutating func beginLife(interval: Int64) {
+    package mutating func beginLife(interval: Nanoseconds) {
         contract.beginLife(hasInterval: interval > 0)
         begin(announcedInterval: interval)
     }
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         pace.restartSchedule()
         if samples == 0, announcedInterval > 0 { pace = Pace(interval: TimeSpan(wholeNanoseconds: announcedInterval)) }
     }
 
-    package mutating func announce(_ interval: Int64) {
+    package mutating func announce(_ interval: Nanoseconds) {
         let former = contract.announced
         contract.announce(TimeSpan(wholeNanoseconds: interval))
         pace.follow(announcement: contract.announced, after: former)
@@ -114,10 +114,10 @@ package struct AdaptiveModel: ArrivalModel {
 
     @inline(always) var distribution: GapDistribution { GapDistribution(histogram, pace: pace, age: samples) }
 
-    package func phi(after silence: Int64) -> Double? { pace.isKnown ? distribution.phi(after: silence) : nil }
+    package func phi(after silence: Nanoseconds) -> Double? { pace.isKnown ? distribution.phi(after: silence) : nil }
 
-    package var expectedGap: Int64? { pace.isKnown ? pace.mean.wholeNanoseconds : nil }
-    package var latenessOfLast: Int64 { pace.delay.wholeNanoseconds }
+    @inline(always) package var expectedGap: Nanoseconds? { pace.isKnown ? pace.mean.wholeNanoseconds : nil }
+    package var latenessOfLast: Nanoseconds { pace.delay.wholeNanoseconds }
 
     // MARK: Timeouts
 
@@ -127,7 +127,7 @@ package struct AdaptiveModel: ArrivalModel {
 
     package mutating func updateLevels(
         _ rules: Span<TimeoutRule>, _ levels: inout MutableSpan<AdaptiveLevel>, after arrival: Arrival?,
-        timestampUncertainty: Int64, in group: inout GroupLateness
+        timestampUncertainty: Nanoseconds, in group: inout GroupLateness
     ) {
         if samples == 0 { histogram = group.histogramForNewNode }
         var bounds = bounds
@@ -149,7 +149,7 @@ package struct AdaptiveModel: ArrivalModel {
                     for: arrival, under: rule, pace: pace, age: samples, maximum: maximum, isOnlyLevel: rules.count == 1
                 )
             }
-            if rule.needsChoice, levels[level].threshold == nil || isChoiceDue(after: arrival) {
+            if rule.needsChoice, levels[level].latenessAtThreshold == nil || isChoiceDue(after: arrival) {
                 chooseThreshold(of: &levels[level], on: &fitted, under: rule, maximum: maximum)
             }
             let timeout = bounds.timeout(
@@ -177,21 +177,22 @@ package struct AdaptiveModel: ArrivalModel {
         level.chooseThreshold(on: gaps, under: rule, pace: pace, age: samples, maximum: maximum)
     }
 
-    /// The silence at which φ reaches a level's threshold, in nanoseconds.
-    @inline(always) private mutating func silenceAtThreshold(of level: AdaptiveLevel, under rule: TimeoutRule) -> Int64
+    /// The silence at which φ reaches a level's threshold.
+    @inline(always) private mutating func silenceAtThreshold(of level: AdaptiveLevel, under rule: TimeoutRule)
+        -> Nanoseconds
     {
         switch rule.rule {
         case .phi(let fixed), .threshold(let fixed): silence(untilPhi: fixed)
-        case .price, .mistakes, .timeout: pace.silence(until: Double(level.threshold ?? 0))
+        case .price, .mistakes, .timeout: pace.silence(until: Double(level.latenessAtThreshold ?? 0))
         }
     }
 
-    @inline(never) private mutating func silence(untilPhi threshold: Double) -> Int64 {
+    @inline(never) private mutating func silence(untilPhi threshold: Double) -> Nanoseconds {
         distribution.silence(untilPhi: threshold)
     }
 
     /// True if more than a tenth of the counted gaps end in later buckets than the silence. That needs no fit.
-    package mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
+    package mutating func isPhiSurelyBelowOne(after silence: Nanoseconds) -> Bool {
         guard pace.isKnown else { return false }
         let lateness = (TimeSpan(wholeNanoseconds: silence) - pace.interval) / pace.scale
         let later = histogram.count(fromBucket: LatenessHistogram.bucket(of: lateness) + 1)

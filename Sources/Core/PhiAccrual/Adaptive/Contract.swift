@@ -22,7 +22,7 @@ struct Contract: Sendable {
     private(set) var announced = TimeSpan.zero
     /// The shortest interval that the node has kept for a whole round, but at least the announced one; 0 before the first round.
     private(set) var proven = TimeSpan.zero
-    private var longestOfRound = ShortFloat.zero
+    private var longestOfRound = ShortTimeSpan.zero
     /// How far the present round has come. It ends at `.max`.
     private var progress: UInt16 = 0
     /// One bit for each of the last gaps, which is set if heartbeats were lost in it.
@@ -34,11 +34,11 @@ struct Contract: Sendable {
     /// A period is slightly less than half of 300 heartbeats and an hour. So one whole period lies within any such stretch, and its gaps
     /// then limit the model's interval and peak.
     struct Period: Sendable {
-        fileprivate var nanoseconds: Int64 = 0
+        fileprivate var length: Nanoseconds = 0
         fileprivate var gaps: UInt32 = 0
         fileprivate(set) var longestGap = TimeSpan.zero
 
-        private var duration: TimeSpan { TimeSpan(wholeNanoseconds: nanoseconds) }
+        private var duration: TimeSpan { TimeSpan(wholeNanoseconds: length) }
         var meanGap: TimeSpan { duration / Float(gaps) }
         fileprivate var isComplete: Bool { gaps >= 144 && duration >= .seconds(29 * 60) }
     }
@@ -121,7 +121,7 @@ struct Contract: Sendable {
 
     /// Adds a gap that the model has learned to the present period, and returns the period if that completes it.
     @inline(__always) mutating func continuePeriod(with arrival: Arrival) -> Period? {
-        period.nanoseconds = period.nanoseconds.addingSaturated(arrival.gap)
+        period.length = period.length.addingSaturated(arrival.gap)
         period.longestGap = max(period.longestGap, arrival.length)
         if period.gaps < .max { period.gaps += 1 }
         return period.isComplete ? exchange(&period, with: Period()) : nil
@@ -141,13 +141,13 @@ struct Contract: Sendable {
 
     /// The longest gap of a round counts, and not the mean, which an irregular sender would undercut by chance.
     @inline(never) private mutating func continueRound(with gap: TimeSpan) {
-        longestOfRound = ShortFloat(max(gap.nanoseconds, longestOfRound.value))
+        longestOfRound = ShortTimeSpan(max(gap, longestOfRound.value))
         // Short gaps count only in part, so that a burst or a queue that drains proves nothing.
         let wholeGap = max(announced / Pace.tolerance, proven / Self.slowest)
         let share = min(1, gap / wholeGap) / Self.round
         progress = UInt16(clamping: Int(progress) + Int((share * Float(UInt16.max)).rounded(.up)))
         guard progress == .max else { return }
-        let longest = TimeSpan(nanoseconds: longestOfRound.value)
+        let longest = longestOfRound.value
         if longest <= Pace.tolerance * announced {
             proven = announced
         } else if proven == .zero || longest < proven {
@@ -165,13 +165,13 @@ extension Contract: BinaryCodable {
         writer.write(longestOfRound)
         writer.write(progress)
         for byte in [losses, standing.rawValue] { writer.write(byte) }
-        writer.write(period.nanoseconds)
+        writer.write(period.length)
         writer.write(period.gaps)
         writer.write(period.longestGap)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         try self.init(withoutPeriodFrom: &reader)
-        period.nanoseconds = try reader.integer(in: 0...(.max))
+        period.length = try reader.integer(in: 0...(.max))
         period.gaps = try reader.integer()
         period.longestGap = try reader.state()
     }

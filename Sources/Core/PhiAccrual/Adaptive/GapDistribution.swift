@@ -78,18 +78,18 @@ struct GapDistribution: Sendable {
     // MARK: φ
 
     /// How suspicious a silence is: `φ = −log₁₀ P(gap > silence)`. It is finite, at least 0, and never falls as the silence grows.
-    /// - Parameter silence: The time since the last arrival, in nanoseconds.
-    func phi(after silence: Int64) -> Double {
+    /// - Parameter silence: The time since the last arrival.
+    func phi(after silence: Nanoseconds) -> Double {
         let share = share(laterThan: lateness(after: max(0, silence)))
         return share < 1 ? -log10(share) : 0
     }
 
-    /// The silence at which φ reaches a threshold, in nanoseconds.
-    func silence(untilPhi threshold: Double) -> Int64 {
+    /// The silence at which φ reaches a threshold.
+    func silence(untilPhi threshold: Double) -> Nanoseconds {
         pace.silence(until: lateness(exceededBy: pow(10, -threshold)))
     }
 
-    private func lateness(after silence: Int64) -> Double {
+    private func lateness(after silence: Nanoseconds) -> Double {
         (Double(silence) - Double(pace.interval.nanoseconds)) / Double(pace.scale.nanoseconds)
     }
 

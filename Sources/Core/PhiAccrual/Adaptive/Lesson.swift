@@ -1,21 +1,21 @@
-/// What a model has learned about its node, beyond the distribution of its gaps. Times are nanoseconds.
+/// What a model has learned about its node, beyond the distribution of its gaps.
 package enum Lesson: Hashable, Sendable {
     /// The first level's timeout covers these stalls, and the next one is expected within `timeLeft`.
-    case coveredStalls(length: Int64, count: Int, timeLeft: Int64)
+    case coveredStalls(length: Nanoseconds, count: Int, timeLeft: Nanoseconds)
     /// The first level's policy does not let its timeout cover these stalls, which would take `neededTimeout`.
-    case uncoveredStalls(length: Int64, count: Int, neededTimeout: Int64)
+    case uncoveredStalls(length: Nanoseconds, count: Int, neededTimeout: Nanoseconds)
     /// The node delivers only a small part of its heartbeats, although it once kept the `proven` interval.
-    case shortfall(announced: Int64, proven: Int64)
+    case shortfall(announced: Nanoseconds, proven: Nanoseconds)
     /// The node has never kept the interval that it announces.
-    case wrongAnnouncement(announced: Int64, pace: Int64)
+    case wrongAnnouncement(announced: Nanoseconds, pace: Nanoseconds)
     /// The node sends more often than it announces, and its timeout still allows for the announced interval.
-    case soonerThanAnnounced(announced: Int64, pace: Int64)
+    case soonerThanAnnounced(announced: Nanoseconds, pace: Nanoseconds)
     /// Heartbeats are often lost on their way.
     case lossyLink
 }
 
 extension AdaptiveModel {
-    package func lessons(under rule: TimeoutRule, timeout: Int64) -> [Lesson] {
+    package func lessons(under rule: TimeoutRule, timeout: Nanoseconds) -> [Lesson] {
         var lessons = lessonOfContract(under: rule).map { [$0] } ?? []
         // Nothing that was learned applies then.
         if case .shortfall = lessons.first { return lessons }

@@ -1,11 +1,11 @@
-/// Why a node's timeout is well above its minimum, and when it will be back. Times are nanoseconds.
+/// Why a node's timeout is well above its minimum, and when it will be back.
 package struct LongTimeout: Hashable, Sendable {
     package enum Cause: Hashable, Sendable {
         /// One long silence, and the time from its end to the node's last heartbeat.
-        case silence(length: Int64, before: Int64)
+        case silence(length: Nanoseconds, before: Nanoseconds)
         /// Some of the counted gaps were about two intervals or longer. The counts include what the group has lent.
         case longGaps(count: Int, among: Int)
-        case batches(period: Int64)
+        case batches(period: Nanoseconds)
         case regularStall
         /// The node is in its first step, and announces no interval.
         case start
@@ -15,8 +15,8 @@ package struct LongTimeout: Hashable, Sendable {
         case fewHeartbeats(Int)
     }
 
-    package var timeout: Int64
-    package var minimum: Int64
+    package var timeout: Nanoseconds
+    package var minimum: Nanoseconds
     package var cause: Cause
     /// After how many punctual heartbeats the timeout is near its minimum again; nil if that takes more than `horizon`.
     package var heartbeatsLeft: Int?
@@ -68,7 +68,9 @@ extension AdaptiveModel {
     }
 
     /// Gives punctual heartbeats to a copy of the model, so the forecast follows all rules by itself.
-    private func punctualHeartbeats(untilAtMost limit: Int64, _ rules: Span<TimeoutRule>, _ levels: [AdaptiveLevel])
+    private func punctualHeartbeats(
+        untilAtMost limit: Nanoseconds, _ rules: Span<TimeoutRule>, _ levels: [AdaptiveLevel]
+    )
         -> Int?
     {
         var model = self

@@ -74,16 +74,16 @@ struct Pace: Sendable {
     /// How many scales after the interval a gap ended.
     ///
     /// An outage is counted in intervals. In a wide scale, it would look like a delay that is worth waiting for.
-    func lateness(of gap: TimeSpan) -> Lateness {
+    @inline(always) func lateness(of gap: TimeSpan) -> Lateness {
         let shortestMaximum = TimeSpan(wholeNanoseconds: TimeoutRule.shortestDefaultMaximum)
         let isOutage = gap > max(max(Self.outage * interval, shortestMaximum), timeoutCoveringPeak)
         return (gap - interval) / (isOutage ? interval : scale)
     }
 
-    /// The silence after which the next heartbeat has this lateness, in nanoseconds.
-    @inline(always) func silence(until lateness: Double) -> Int64 {
+    /// The silence after which the next heartbeat has this lateness.
+    @inline(always) func silence(until lateness: Double) -> Nanoseconds {
         let silence = Double(interval.nanoseconds) + lateness * Double(scale.nanoseconds)
-        return Int64(saturatingRoundedUp: max(0, silence))
+        return Nanoseconds(saturatingRoundedUp: max(0, silence))
     }
 
     // MARK: Learning

@@ -2,8 +2,8 @@
 package struct Punctuality: Hashable, Sendable {
     /// None of so many recent gaps was about two intervals long, or longer.
     package let gaps: Int
-    /// The timeout of the first level under the lower minimum, in nanoseconds.
-    package let timeout: Int64
+    /// The timeout of the first level under the lower minimum.
+    package let timeout: Nanoseconds
 }
 
 extension AdaptiveModel {

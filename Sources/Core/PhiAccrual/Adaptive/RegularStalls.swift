@@ -14,8 +14,8 @@ struct RegularStalls: Sendable {
 
     /// Long gaps of about the same length.
     struct Stall: Sendable {
-        /// The observed time since the last of them, in nanoseconds. A `TimeSpan` could not add milliseconds to days.
-        var age: Int64 = 0
+        /// The observed time since the last of them. A `TimeSpan` could not add milliseconds to days.
+        var age: Nanoseconds = 0
         /// About the longest of the recent ones.
         var length = TimeSpan.zero
         /// About the longest recent time from one to the next.

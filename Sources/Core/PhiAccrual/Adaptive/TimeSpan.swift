@@ -1,16 +1,21 @@
 import PhiBinaryCoding
 
+// Between a heartbeat and its timeout, a time has one of the two types of this file. A `Duration` would take twice or four times
+// the memory, and much longer to multiply.
+
+/// An exact time, such as an arrival, a gap, or a timeout.
+package typealias Nanoseconds = Int64
+
 /// A length of time that the model estimates, such as an interval. It is accurate to about seven digits.
-///
-/// A `Duration` would take four times the memory, and much longer to multiply.
-struct TimeSpan: Comparable, AdditiveArithmetic, Sendable {
+struct TimeSpan: Hashable, Comparable, AdditiveArithmetic, Sendable {
     let nanoseconds: Float
 
     static var zero: TimeSpan { TimeSpan(nanoseconds: 0) }
     static func seconds(_ seconds: Float) -> TimeSpan { TimeSpan(nanoseconds: seconds * 1e9) }
 
-    /// The form in which the detector passes times.
-    var wholeNanoseconds: Int64 { Int64(saturating: Double(nanoseconds)) }
+    /// The nearest exact time.
+    @inline(always) var wholeNanoseconds: Nanoseconds { Nanoseconds(saturating: Double(nanoseconds)) }
+    var magnitude: TimeSpan { TimeSpan(nanoseconds: abs(nanoseconds)) }
 
     /// Whether neither of two times is more than `factor` times the other.
     func isWithin(factor: Float, of other: TimeSpan) -> Bool {
@@ -26,10 +31,10 @@ struct TimeSpan: Comparable, AdditiveArithmetic, Sendable {
 }
 
 extension TimeSpan {
-    /// No gap is longer, because the detector counts nanoseconds in an `Int64`.
+    /// No gap is longer, because gaps are `Nanoseconds`.
     static var longest: TimeSpan { TimeSpan(wholeNanoseconds: .max) }
 
-    init(wholeNanoseconds: Int64) { nanoseconds = Float(wholeNanoseconds) }
+    init(wholeNanoseconds: Nanoseconds) { nanoseconds = Float(wholeNanoseconds) }
 }
 
 extension TimeSpan: BinaryCodable {

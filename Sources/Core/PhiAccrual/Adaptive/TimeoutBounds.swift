@@ -1,22 +1,22 @@
 /// Turns the silence at which φ reaches a threshold into a timeout, for one level of a node after another.
 ///
 /// The order of the steps says which bound wins. Regular stalls and batches come first, then the minimum and the contract, and the
-/// maximum has the last word. All `Int64` times are nanoseconds.
+/// maximum has the last word.
 struct TimeoutBounds {
     private let pace: Pace
     private let stalls: RegularStalls
     private let contract: Contract
     private let hasGap: Bool
     /// The maximum of the present level.
-    private(set) var maximum: Int64 = 0
-    private var timeoutOfLevelBefore: Int64 = 0
+    private(set) var maximum: Nanoseconds = 0
+    private var timeoutOfLevelBefore: Nanoseconds = 0
 
     /// A timeout, with what has decided it so far.
     struct Timeout {
-        private(set) var time: Int64
+        private(set) var time: Nanoseconds
         private(set) var basis = TimeoutBasis.rule
 
-        @inline(always) fileprivate mutating func raise(to floor: Int64, because basis: TimeoutBasis) {
+        @inline(always) fileprivate mutating func raise(to floor: Nanoseconds, because basis: TimeoutBasis) {
             if floor > time { self = Timeout(time: floor, basis: basis) }
         }
         @inline(always) fileprivate mutating func raise(to floor: TimeSpan, because basis: TimeoutBasis) {
@@ -52,7 +52,7 @@ struct TimeoutBounds {
         }
         var needed = ((rule.isOrdered ? 2 : 1) * covering).wholeNanoseconds
         if isStarting(under: rule) { needed = max(needed, Allowance.withoutInterval(atLevel: rule.level)) }
-        maximum = rule.maximum(unit: unit.nanoseconds, previous: maximum, hasGap: hasGap, needed: needed)
+        maximum = rule.maximum(unit: unit, previous: maximum, hasGap: hasGap, needed: needed)
     }
 
     /// The timeout of the present level.
@@ -61,7 +61,7 @@ struct TimeoutBounds {
     ///   - isYoung: Whether the first level follows a provisional budget.
     ///   - timestampUncertainty: How late the detector may stamp a heartbeat that arrives as expected.
     @inline(always) mutating func timeout(
-        learned: Int64, under rule: TimeoutRule, isYoung: Bool, timestampUncertainty: Int64
+        learned: Nanoseconds, under rule: TimeoutRule, isYoung: Bool, timestampUncertainty: Nanoseconds
     ) -> Timeout {
         let fallsShort = rule.isUnderContract && contract.fallsShort
         var timeout = Timeout(time: fallsShort ? 0 : learned)
@@ -92,8 +92,8 @@ struct TimeoutBounds {
     }
 
     /// The shortest timeout that the policy, the contract, and the level before allow.
-    @inline(always) func minimum(under rule: TimeoutRule, isYoung: Bool) -> Int64 {
-        var minimum = rule.minimum(unit: interval(under: rule).nanoseconds, isYoung: isYoung, hasGap: hasGap)
+    @inline(always) func minimum(under rule: TimeoutRule, isYoung: Bool) -> Nanoseconds {
+        var minimum = rule.minimum(unit: interval(under: rule), isYoung: isYoung, hasGap: hasGap)
         if rule.isUnderContract { minimum = max(minimum, contract.shortestTimeout.wholeNanoseconds) }
         guard rule.isOrdered else { return minimum }
         // Where the distribution says little about rare gaps, doubling keeps the levels apart.
@@ -108,9 +108,9 @@ struct TimeoutBounds {
     /// The timeout of a level while the node's interval is not known, or nil if the detector's allowance for such a node applies.
     ///
     /// Only a plain timeout, and a maximum in seconds that cuts a start short, need no interval. The levels beside them keep their order.
-    mutating func timeoutWithoutInterval(atLevel level: Int, under rules: Span<TimeoutRule>) -> Int64? {
+    mutating func timeoutWithoutInterval(atLevel level: Int, under rules: Span<TimeoutRule>) -> Nanoseconds? {
         var isAnyStated = false
-        var timeout = Int64.max
+        var timeout = Nanoseconds.max
         for other in rules.indices.reversed() {
             let stated = rules[other].timeoutWithoutInterval(isStarting: contract.isStarting)
             if stated != nil { isAnyStated = true }

@@ -42,20 +42,16 @@ package struct DetectorSpec: Sendable {
     /// The same detector with another φ threshold: Akka's detector uses it to decide which gaps to learn.
     package func with(threshold phi: Double) -> DetectorSpec { parameters.spec(withThreshold: phi) }
 
-    /// Calls the visitor with the chosen model type. From there on the compiler knows the type.
-    package func open<Visitor: ModelVisitor>(_ visitor: inout Visitor) throws -> Visitor.Outcome {
-        try parameters.open(&visitor)
-    }
-}
-
-/// An operation on a model whose type is chosen at run time.
-package protocol ModelVisitor {
-    associatedtype Outcome
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Outcome
+    /// Why this detector cannot follow a policy; nil if it can.
+    package func refusal(of policy: Policy) -> String? { parameters.refusal(of: policy) }
+    /// The version of the model's stored state, such as `adaptive/2`.
+    var stateVersion: String { parameters.stateVersion }
 }
 
 extension DetectorParameters {
     fileprivate var usesPolicy: Bool { Model.usesPolicy }
+    fileprivate var stateVersion: String { Model.stateVersion }
+    fileprivate func refusal(of policy: Policy) -> String? { Model.refusal(of: policy) }
 
     fileprivate func spec(changedBy pairs: [(name: String, value: String)]) throws(InvalidDetectorSpec) -> DetectorSpec
     {
@@ -65,9 +61,6 @@ extension DetectorParameters {
         var parameters = self
         parameters.nativeThreshold = phi
         return DetectorSpec(parameters)
-    }
-    fileprivate func open<Visitor: ModelVisitor>(_ visitor: inout Visitor) throws -> Visitor.Outcome {
-        try visitor.visit(Model.self, self)
     }
 }
 

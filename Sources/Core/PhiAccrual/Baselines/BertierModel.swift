@@ -42,7 +42,9 @@ package struct BertierModel: BaselineModel {
             .number("phi", \.phi, in: 0...1e6),
             .duration("interval", \.interval, orNil: "auto"),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<BertierModel> }
     /// β and φ decide when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -56,7 +58,7 @@ package struct BertierModel: BaselineModel {
         self.parameters = parameters
         expected = ExpectedArrival(window: parameters.window, interval: parameters.interval)
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     /// The averages stay: they describe the network, and a restart of the node does not change it.
     package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
@@ -71,7 +73,7 @@ package struct BertierModel: BaselineModel {
         expected.observe(arrival)
     }
 
-    package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         let margin = parameters.beta * delay + parameters.phi * deviation
         return expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }

@@ -29,7 +29,9 @@ package struct ChenModel: BaselineModel {
             .duration("alpha", \.alpha),
             .duration("interval", \.interval, orNil: "auto"),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<ChenModel> }
     /// α decides when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -41,16 +43,16 @@ package struct ChenModel: BaselineModel {
         expected = ExpectedArrival(window: parameters.window, interval: parameters.interval)
         alpha = Double(parameters.alpha.nanoseconds)
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { expected.observe(arrival) }
 
-    @inline(always) package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         expected.timeout.map { Int64(saturating: ($0 + alpha).rounded(.up)) }
     }
     package func phi(after silence: Int64) -> Double? { nil }
-    @inline(always) package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

@@ -8,6 +8,8 @@ package protocol DetectorParameters: Hashable, Sendable, CustomStringConvertible
     static var named: [NamedParameter<Self>] { get }
     /// The φ threshold among the parameters; nil if the detector has none.
     var nativeThreshold: Double? { get set }
+    /// An empty table for the models of a detector.
+    func makeModels(levels: Int) -> any Models
 }
 
 extension DetectorParameters {

@@ -2,8 +2,7 @@ import PhiCMath
 
 /// The one list of all detectors. Parsing, help, comparison, charts, benchmarks, and tests derive from it.
 ///
-/// A new baseline needs its model in a file of its own, an entry here, and its name in the `@specialized` lists: of
-/// `ThresholdSweep` at the end of this file, and of `Detector`.
+/// A new baseline needs its model in a file of its own, and an entry here.
 package enum DetectorRegistry {
     /// One model with its names and its place in comparisons.
     package struct Entry: Sendable {
@@ -163,7 +162,7 @@ package enum DetectorRegistry {
 
     /// Values from `first` to `last` with equal ratios.
     package static func geometric(_ first: Double, _ last: Double, _ count: Int) -> [Double] {
-        (0..<count).map { first * pow(last / first, Double($0) / Double(count - 1)) }
+        ParameterGrid(places: nil).geometric(first, last, count)
     }
 }
 
@@ -236,34 +235,5 @@ extension Duration {
     /// Clamped to the range that parameters allow, because a trace can have any interval.
     fileprivate static func parameter(_ nanoseconds: Double) -> Duration {
         min(max(.nanoseconds(1), .nanoseconds(Int64(saturating: nanoseconds))), .maxParameter)
-    }
-}
-
-extension ThresholdSweep {
-    /// Runs the heartbeats of several nodes that form a group, in order of time. It is specialised for every model of
-    /// the registry: other modules call it in its unspecialised form otherwise.
-    ///
-    /// - Parameters:
-    ///   - count: Number of nodes.
-    ///   - model: Initial model of every node.
-    ///   - unit: Unit of timeouts, in nanoseconds.
-    ///   - blocks: For each heartbeat the block in which it is evaluated; nil: the model only learns from it.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
-    @specialized(where Model == FixedModel)
-    @specialized(where Model == LogisticModel)
-    @specialized(where Model == ExponentialModel)
-    @specialized(where Model == ChenModel)
-    @specialized(where Model == BertierModel)
-    @specialized(where Model == TwoWindowModel)
-    @specialized(where Model == EmpiricalModel)
-    @specialized(where Model == LongestModel)
-    @specialized(where Model == SelfTuningModel)
-    package mutating func run(
-        _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Int64 = 0,
-        unit: Double, blocks: [Int32?]
-    ) {
-        evaluate(
-            heartbeats, ofNodes: count, with: model, announcedInterval: announcedInterval, unit: unit, blocks: blocks)
     }
 }

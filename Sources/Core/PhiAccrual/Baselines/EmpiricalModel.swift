@@ -34,7 +34,9 @@ package struct EmpiricalModel: BaselineModel {
             .number("threshold", \.threshold, in: 0...1),
             .number("scaling-factor", \.scalingFactor, in: 0.001...1000),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<EmpiricalModel> }
     /// The share decides when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -49,7 +51,7 @@ package struct EmpiricalModel: BaselineModel {
         threshold = parameters.threshold
         factor = parameters.scalingFactor
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) {
         if announcedInterval > 0, gaps.count == 0 { gaps.insert(announcedInterval) }
@@ -60,7 +62,7 @@ package struct EmpiricalModel: BaselineModel {
     }
 
     /// The share of gaps that a silence has reached changes only at the end of a gap divided by the factor.
-    package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         guard gaps.count > 0 else { return nil }
         let count = Double(gaps.count)
         let rank = Int64.first(near: self.threshold * count) { Double($0) / count >= self.threshold }

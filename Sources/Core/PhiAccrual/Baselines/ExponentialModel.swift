@@ -74,9 +74,11 @@ package struct ExponentialModel: BaselineModel {
             .choice("base", \.base),
             .phi("phi-threshold", \.phiThreshold, orNil: "never"),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<ExponentialModel> }
     /// The policy's φ threshold.
-    package typealias Threshold = Double
+    package typealias LevelRule = Double
     /// The policy decides when to suspect.
     package static let usesPolicy = true
 
@@ -100,7 +102,7 @@ package struct ExponentialModel: BaselineModel {
         perMean = parameters.base == .ten ? ln10 : 1
         resetThreshold = parameters.phiThreshold ?? .infinity
     }
-    package static func threshold(for policy: Policy) -> Double { policy.phiThreshold }
+    package static func levelRule(for policy: Policy) -> Double { policy.phiThreshold }
 
     package mutating func begin(announcedInterval: Int64) {
         guard mean == nil else { return }
@@ -129,7 +131,7 @@ package struct ExponentialModel: BaselineModel {
         mean = max(1, sum / (count + priorWeight))
     }
 
-    package func timeout(until threshold: Double) -> Int64? {
+    package func timeout(under threshold: Double) -> Int64? {
         mean.map { mean in
             .first(near: threshold * perMean * mean) { Self.phi($0, mean: mean, perMean: perMean) >= threshold }
         }

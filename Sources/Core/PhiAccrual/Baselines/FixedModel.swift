@@ -15,7 +15,9 @@ package struct FixedModel: BaselineModel {
         package static let named: [NamedParameter<Self>] = [
             .duration("timeout", \.timeout, atLeast: .nanoseconds(1))
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<FixedModel> }
     /// The timeout decides when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -26,14 +28,14 @@ package struct FixedModel: BaselineModel {
         precondition(parameters.areAllowed, "\(parameters)")
         timeout = parameters.timeout.nanoseconds
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) { interval.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { interval.observe(arrival) }
 
-    package func timeout(until threshold: Void) -> Int64? { timeout }
+    package func timeout(under rule: Void) -> Int64? { timeout }
     package func phi(after silence: Int64) -> Double? { nil }
-    @inline(always) package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
+    package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
     package var samples: Int { 0 }
 }
 

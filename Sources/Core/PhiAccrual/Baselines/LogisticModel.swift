@@ -77,9 +77,11 @@ package struct LogisticModel: BaselineModel {
             .duration("resolution", \.resolution, atLeast: .nanoseconds(1)),
             .flag("learns-every-gap", \.learnsEveryGap),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<LogisticModel> }
     /// Number of deviations beyond mean and pause at which φ reaches the policy's threshold.
-    package typealias Threshold = Double
+    package typealias LevelRule = Double
     /// The policy decides when to suspect.
     package static let usesPolicy = true
 
@@ -106,7 +108,7 @@ package struct LogisticModel: BaselineModel {
         firstEstimate = parameters.firstHeartbeatEstimate.nanoseconds / resolution
         maxLearnedDeviations = parameters.learnsEveryGap ? .infinity : LogisticTail.quantile(phi: parameters.threshold)
     }
-    package static func threshold(for policy: Policy) -> Double { LogisticTail.quantile(phi: policy.phiThreshold) }
+    package static func levelRule(for policy: Policy) -> Double { LogisticTail.quantile(phi: policy.phiThreshold) }
 
     package mutating func begin(announcedInterval: Int64) {
         hasBegun = true
@@ -137,9 +139,9 @@ package struct LogisticModel: BaselineModel {
     /// Number of deviations by which a silence exceeds the mean gap plus the acceptable pause.
     private func deviations(_ ticks: Int64) -> Double { (Double(ticks) - (mean + pause)) / deviation }
 
-    package func timeout(until threshold: Double) -> Int64? {
+    package func timeout(under margin: Double) -> Int64? {
         guard hasBegun else { return nil }
-        let tick = Int64.first(near: mean + pause + threshold * deviation) { deviations($0) >= threshold }
+        let tick = Int64.first(near: mean + pause + margin * deviation) { deviations($0) >= margin }
         let (instant, overflow) = tick.multipliedReportingOverflow(by: resolution)
         return overflow ? (tick < 0 ? .min : .max) : instant.subtractingSaturated(sinceTick)
     }

@@ -19,7 +19,9 @@ package struct LongestModel: BaselineModel {
             .window("window", \.window, atLeast: 1), .number("factor", \.factor, in: 0.001...1000),
             .number("minimum", \.minimum, in: 0...1e6), .number("maximum", \.maximum, in: 0.001...1e6),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<LongestModel> }
     /// The parameters decide when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -35,7 +37,7 @@ package struct LongestModel: BaselineModel {
         self.parameters = parameters
         gaps = Array(repeating: 0, count: parameters.window)
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) { interval.begin(announcedInterval: announcedInterval) }
 
@@ -51,7 +53,7 @@ package struct LongestModel: BaselineModel {
         longest = leaving == longest && gap < longest ? gaps.reduce(0, max) : max(longest, gap)
     }
 
-    package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         interval.nanoseconds.map { interval in
             let wanted = max(parameters.factor * Double(longest), parameters.minimum * interval)
             return Int64(saturating: min(wanted, parameters.maximum * interval))

@@ -53,7 +53,9 @@ package struct SelfTuningModel: BaselineModel {
             .count("slot", \.slot, in: 1...1_000_000),
             .duration("interval", \.interval, orNil: "auto"),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<SelfTuningModel> }
     /// The requirements decide when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -80,12 +82,12 @@ package struct SelfTuningModel: BaselineModel {
         margin = Double(parameters.margin.nanoseconds)
         step = parameters.beta * Double(parameters.alpha.nanoseconds)
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
 
     package mutating func observe(_ arrival: Arrival) {
-        if let timeout = timeout(until: ()) {
+        if let timeout = timeout(under: ()) {
             slot.record(gap: arrival.bounded.gap, timeout: timeout)
             if slot.heartbeats >= parameters.slot {
                 tune()
@@ -107,11 +109,11 @@ package struct SelfTuningModel: BaselineModel {
         }
     }
 
-    @inline(always) package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
     package func phi(after silence: Int64) -> Double? { nil }
-    @inline(always) package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

@@ -31,7 +31,9 @@ package struct TwoWindowModel: BaselineModel {
             .duration("margin", \.margin),
             .duration("interval", \.interval, orNil: "auto"),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<TwoWindowModel> }
     /// The margin decides when to suspect, not the policy.
     package static let usesPolicy = false
 
@@ -45,7 +47,7 @@ package struct TwoWindowModel: BaselineModel {
         long = ExpectedArrival(window: parameters.n2, interval: parameters.interval)
         margin = Double(parameters.margin.nanoseconds)
     }
-    package static func threshold(for policy: Policy) {}
+    package static func levelRule(for policy: Policy) {}
 
     package mutating func begin(announcedInterval: Int64) {
         short.begin(announcedInterval: announcedInterval)
@@ -60,7 +62,7 @@ package struct TwoWindowModel: BaselineModel {
         guard let short = short.timeout, let long = long.timeout else { return nil }
         return max(short, long)
     }
-    package func timeout(until threshold: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Int64? {
         expected.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
     package func phi(after silence: Int64) -> Double? { nil }

@@ -1,8 +1,9 @@
 // The most frequent questions. `Inspector` answers all others.
 
 extension Detector {
-    package var inspector: Inspector<Model> { Inspector(clocks: clocks, holds: holds.holds, nodes: nodes) }
+    package var inspector: Inspector { Inspector(clocks: clocks, holds: holds.holds, nodes: nodes) }
     package var configuration: Configuration { nodes.settings.configuration }
+    package var model: DetectorSpec { nodes.settings.configuration.model }
     package var levels: [Level] { nodes.settings.plans.policies.levels }
     /// The policies in force.
     package var policies: PolicyTable { nodes.settings.plans.policies }
@@ -21,8 +22,8 @@ extension Detector {
     /// Groups whose suspicions are held at present; nil stands for all nodes.
     package var heldGroups: [String?] { holds.isEmpty ? [] : holds.heldGroups(in: nodes) }
     /// Whether a carrier has failed without closing its connection. Report the very next thing that it carries.
-    @inline(__always) package var hasStalledCarriers: Bool { nodes.carriers.hasStalledCarriers }
-    @inline(__always) package func hasCarrier(_ key: NodeKey) -> Bool { nodes.hasCarrier(key) }
+    package var hasStalledCarriers: Bool { nodes.carriers.hasStalledCarriers }
+    package func hasCarrier(_ key: NodeKey) -> Bool { nodes.hasCarrier(key) }
 
     package func knows(_ key: NodeKey) -> Bool { nodes.slot(of: key) != nil }
     package func hasName(_ key: NodeKey) -> Bool { identity(of: key) != nil }
@@ -32,20 +33,15 @@ extension Detector {
     /// Whether the node is known, and trusted at every level.
     package func trusts(_ key: NodeKey) -> Bool { nodes.slot(of: key).map { nodes[$0].state.isTrusted } ?? false }
     package func pause(of key: NodeKey) -> Pause? { nodes.slot(of: key).flatMap { nodes.coldStates[$0].pause } }
-    @specialized(where Model == AdaptiveModel)
     package func status(of key: NodeKey, at now: Instant) -> NodeStatus? { inspector.status(of: key, at: now) }
 
     /// φ of the node's silence at `now`; nil if the node is unknown, was never heard, or left, and if φ is unknown.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func phi(of key: NodeKey, at now: Instant) -> Double? {
         guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched else { return nil }
-        return nodes.models[slot].phi(after: nodes[slot].silence(at: now.nanoseconds))
+        return nodes.models.phi(slot, after: nodes[slot].silence(at: now.nanoseconds))
     }
 
     /// When a level suspects the node if no heartbeat arrives; nil if the node or the deadline is unknown.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func deadline(of key: NodeKey, level: Int = 0) -> Instant? {
         guard let slot = nodes.slot(of: key) else { return nil }
         return clocks.shownDeadline(slot, level, in: nodes)

@@ -2,8 +2,6 @@ extension Detector {
     /// Applies an input, which may come from a recording.
     ///
     /// Ignores policies with other levels, policies that the model refuses, and a policy table that is too large.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package mutating func apply(_ input: DetectorInput, into events: inout [Event]) {
         switch input {
         case .announcement(let identity, let key, let now): announce(identity, key: key, at: now, into: &events)
@@ -45,7 +43,7 @@ extension Detector {
     }
 
     /// Why the model refuses these policies; nil if it accepts them.
-    package func refusal(of policies: PolicyTable) -> InvalidPolicy? { Configuration.refusal(of: policies) }
+    package func refusal(of policies: PolicyTable) -> InvalidPolicy? { configuration.refusal(of: policies) }
 
     /// Replaces the policies. A node whose silence exceeds its new timeout is suspected at the next step. No suspicion ends.
     ///
@@ -55,7 +53,7 @@ extension Detector {
         _ policies: PolicyTable, isGradual: Bool = false, at now: Instant, into events: inout [Event]
     ) {
         precondition(policies.levels.map(\.name) == levels.map(\.name), "a detector keeps its levels")
-        nodes.settings.replace(policies)
+        nodes.replace(policies)
         policyChange.begin(slots: nodes.slots.count)
         repeat { continuePolicyChange(at: now, into: &events) } while isChangingPolicies && !isGradual
     }

@@ -9,11 +9,11 @@ extension Detector {
         guard let slot, holds.isEmpty, nodes[slot].isContinued(by: heartbeat), now > nodes[slot].arrivedAt else {
             return false
         }
-        learner.learnRoutine(heartbeat, slot, in: &nodes, at: now)
+        let outlook = learner.learnRoutine(heartbeat, slot, in: &nodes, at: now)
         nodes[slot].record(heartbeat, at: now)
         nodes.noteArrival(in: nodes[slot].group, at: now.nanoseconds)
-        clocks.heard(slot, in: nodes, at: now)
-        budgets.update(slot, in: &nodes, at: now, into: &events)
+        clocks.heard(slot, with: outlook, in: nodes, at: now)
+        budgets.update(slot, with: outlook, in: &nodes, at: now, into: &events)
         return true
     }
 
@@ -38,7 +38,7 @@ extension Detector {
         // The first of the coalesced heartbeats may have been late, and the newest may not.
         if nodes[slot].flags.insert(.coalesced).inserted {
             learner.restartSchedule(slot, announcing: heartbeat.announcedInterval, in: &nodes)
-            clocks.heard(slot, in: nodes, at: now)
+            clocks.heard(slot, with: nodes.outlook(slot), in: nodes, at: now)
         }
         return .coalesced
     }
@@ -64,8 +64,9 @@ extension Detector {
         let isSameSender = !isTakeover && node.hasSameSender(as: heartbeat)
         let comeback = beginHearing(heartbeat, slot, isSameSender: isSameSender, at: now)
         if isSameSender {
-            learner.learn(heartbeat, slot, isHeld: holds.covers(slot, in: nodes), in: &nodes, clocks: clocks, at: now)
-            budgets.update(slot, in: &nodes, at: now, into: &events)
+            let isHeld = holds.covers(slot, in: nodes)
+            let outlook = learner.learn(heartbeat, slot, isHeld: isHeld, in: &nodes, clocks: clocks, at: now)
+            budgets.update(slot, with: outlook, in: &nodes, at: now, into: &events)
         } else {
             beginSender(heartbeat, slot, at: now, into: &events)
         }
@@ -74,7 +75,7 @@ extension Detector {
     }
 
     /// Notes what was true in the silence that a sign of life ends. Learn from that silence next, and then call `finishHearing`.
-    @inline(__always) mutating func beginHearing(
+    mutating func beginHearing(
         _ heartbeat: Heartbeat, _ slot: Int, isSameSender: Bool, at now: Instant
     ) -> Comeback? {
         let node = nodes[slot]
@@ -90,7 +91,7 @@ extension Detector {
     }
 
     /// Changes the verdicts, and begins the next silence.
-    @inline(__always) mutating func finishHearing(
+    mutating func finishHearing(
         _ heartbeat: Heartbeat, _ slot: Int, _ comeback: Comeback?, at now: Instant, into events: inout [Event]
     ) {
         if nodes[slot].flags.contains(.closed) {
@@ -99,7 +100,7 @@ extension Detector {
         if !holds.isEmpty { holds.noteArrival(at: now) }
         nodes.record(heartbeat, slot, at: now)
         comeback?.complete(in: &nodes, clocks: clocks, into: &events)
-        clocks.heard(slot, in: nodes, at: now)
+        clocks.heard(slot, with: nodes.outlook(slot), in: nodes, at: now)
         if nodes[slot].isPaused, nodes.countPausedHeartbeat(slot) { resume(heartbeat.key, at: now, into: &events) }
     }
 
@@ -114,7 +115,7 @@ extension Detector {
                 nodes.coldStates[slot].disprovedHold = disproof
             }
             let wasAway =
-                node.state.isWatched && node.silence(at: now.nanoseconds) > nodes.models[slot].expectedGap ?? .max
+                node.state.isWatched && node.silence(at: now.nanoseconds) > nodes[slot].expectedGap ?? .max
             if wasAway, !isSilenceExempt(of: heartbeat.key, at: now) {
                 nodes[verdictsOf: slot].noteShortAbsence(at: now)
             }

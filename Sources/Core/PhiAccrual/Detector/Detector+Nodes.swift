@@ -2,8 +2,6 @@
 
 extension Detector {
     /// Sets a node's name. A second name for a known key is reported and ignored. Returns false if the detector is full.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     @discardableResult
     package mutating func announce(
         _ identity: NodeIdentity, key: NodeKey, at now: Instant, into events: inout [Event]

@@ -9,38 +9,23 @@ package struct ReplayedHeartbeat: Sendable {
 }
 
 extension Detector {
-    // swift-format-ignore
     /// Does what `phi(of:at:)`, `deadline(of:level:)`, `receive`, and `deadline(of:level:)` do in turn, with one look-up.
     ///
     /// - Parameter needsEveryPhi: If false, a φ below 1 may be given as 0. Most are below 1, and that takes a fraction of the time.
     /// - Returns: Nil if the heartbeat is not new.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
-    #if !DEBUG
-        @specialized(where Model == FixedModel)
-        @specialized(where Model == LogisticModel)
-        @specialized(where Model == ExponentialModel)
-        @specialized(where Model == ChenModel)
-        @specialized(where Model == BertierModel)
-        @specialized(where Model == TwoWindowModel)
-        @specialized(where Model == EmpiricalModel)
-        @specialized(where Model == LongestModel)
-    @specialized(where Model == SelfTuningModel)
-    #endif
     package mutating func replay(
         _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]
     ) -> ReplayedHeartbeat? {
         let known = nodes.slot(of: heartbeat.key)
         var replayed = stateBeforeArrival(known, level, needsEveryPhi: needsEveryPhi, at: now)
         guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
-        // Not `??`, whose closure would copy the detector.
-        guard let slot = known == nil ? nodes.slot(of: heartbeat.key) : known else { return replayed }
+        guard let slot = known ?? nodes.slot(of: heartbeat.key) else { return replayed }
         replayed.deadline = clocks.shownDeadline(slot, level, in: nodes)
         return replayed
     }
 
     /// - Parameter slot: Nil for a new node.
-    @inline(__always) mutating func stateBeforeArrival(_ slot: Int?, _ level: Int, needsEveryPhi: Bool, at now: Instant)
+    mutating func stateBeforeArrival(_ slot: Int?, _ level: Int, needsEveryPhi: Bool, at now: Instant)
         -> ReplayedHeartbeat
     {
         var replayed = ReplayedHeartbeat()
@@ -51,10 +36,10 @@ extension Detector {
         return replayed
     }
 
-    @inline(__always) private mutating func phi(ofSlot slot: Int, at now: Instant, isExact: Bool) -> Double? {
+    private mutating func phi(ofSlot slot: Int, at now: Instant, isExact: Bool) -> Double? {
         let silence = nodes[slot].silence(at: now.nanoseconds)
-        if !isExact, nodes.models[slot].isPhiSurelyBelowOne(after: silence) { return 0 }
-        return nodes.models[slot].phi(after: silence)
+        if !isExact, nodes.isPhiSurelyBelowOne(slot, after: silence) { return 0 }
+        return nodes.models.phi(slot, after: silence)
     }
 
     /// Keeps the node's present silence from being learned as a gap. For replays, which know its cause in hindsight.

@@ -3,20 +3,18 @@ import PhiBinaryCoding
 /// The stored form of a whole detector. A detector that is read from it gives the same events for the same inputs.
 ///
 /// It has everything but the model's parameters. Nodes that a gradual change of policies had not reached get theirs when it is read.
-struct Checkpoint<Model: ArrivalModel> {
+struct Checkpoint {
     var clocks: SilenceClocks
     var learner = Learner()
     var holds: HoldCoordinator
     var closings = ClosingEvidence()
     var displacement = Displacement()
-    var nodes: NodeTable<Model>
+    var nodes: NodeTable
 
     /// - Complexity: Linear in the number of nodes, with some hundred bytes each.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     func write(to writer: inout BinaryWriter) {
         let configuration = nodes.settings.configuration
-        writer.write(Model.persistedVersion)
+        writer.write(configuration.model.persistedVersion)
         writer.write(nodes.settings.plans.policies)
         writer.write(configuration.rules)
         writer.write(Int64(configuration.capacity))
@@ -28,7 +26,7 @@ struct Checkpoint<Model: ArrivalModel> {
         writer.write(learner.hasBacklog)
         writer.write(holds.random.state)
         writer.write(holds.holds)
-        writer.write(nodes.groups)
+        nodes.groups.write(with: nodes.models, to: &writer)
         writer.write(closings.recent)
         writer.write(nodes.highestFormerLife)
         writer.write(displacement)
@@ -44,9 +42,7 @@ struct Checkpoint<Model: ArrivalModel> {
 }
 
 extension Checkpoint {
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
-    init(model: Model.Parameters, from reader: inout BinaryReader) throws(CorruptData) {
+    init(model: DetectorSpec, from reader: inout BinaryReader) throws(CorruptData) {
         var configuration = try Self.readConfiguration(model: model, from: &reader)
         let layout = reader.layout
         learner.timestampUncertainty = try reader.integer()
@@ -54,14 +50,15 @@ extension Checkpoint {
         learner.hasBacklog = try reader.bool()
         let random = SplitMix64(seed: try reader.integer())
         holds = HoldCoordinator(holds: try reader.state(), random: random)
-        let groups: GroupTable<Model.GroupState> = try reader.state()
+        var models = configuration.makeModels()
+        let groups = try GroupTable(from: &reader, into: &models)
         var former = FormerDelays()
         if layout >= StateLayout.initialBudgets {
             if layout < StateLayout.lives { configuration.rules.all.onClose = try reader.state() }
             closings.recent = try reader.state()
             if layout < StateLayout.silences { try former.readGraces(from: &reader) }
         }
-        nodes = NodeTable(configuration, groups: groups)
+        nodes = NodeTable(configuration, groups: groups, models: models)
         if layout >= StateLayout.lives {
             nodes.noteFormerLife(try reader.integer())
             displacement = try reader.state()
@@ -74,7 +71,7 @@ extension Checkpoint {
         guard count <= configuration.capacity else {
             throw CorruptData("it has \(count) nodes, more than its maximum of \(configuration.capacity)")
         }
-        for slot in 0..<count { try readNode(slot, model: model, former: former, from: &reader) }
+        for slot in 0..<count { try readNode(slot, former: former, from: &reader) }
         try nodes.readOrder(from: &reader)
         if layout >= StateLayout.carriers {
             nodes.carriers = try CarrierTable(from: &reader) { [nodes] in $0 < count && nodes.isInUse($0) }
@@ -88,20 +85,20 @@ extension Checkpoint {
     }
 
     /// Also gives the reader the checkpoint's layout.
-    private static func readConfiguration(model: Model.Parameters, from reader: inout BinaryReader) throws(CorruptData)
-        -> DetectorConfiguration<Model>
+    private static func readConfiguration(model: DetectorSpec, from reader: inout BinaryReader) throws(CorruptData)
+        -> DetectorConfiguration
     {
         let version = try reader.text()
         // Checkpoints of the first layout name the model only.
-        let layout = version == Model.stateVersion ? StateLayout.codesByPosition : Model.layout(of: version)
+        let layout = version == model.stateVersion ? StateLayout.codesByPosition : model.layout(of: version)
         guard let layout else {
             throw CorruptData(
-                "it has version \(version.escapingControls), but this program reads \(Model.readableVersions)")
+                "it has version \(version.escapingControls), but this program reads \(model.readableVersions)")
         }
         reader.layout = layout
         let policies: PolicyTable = try reader.state()
         for policy in policies.allPolicies {
-            if let reason = Model.refusal(of: policy) { throw CorruptData(reason) }
+            if let reason = model.refusal(of: policy) { throw CorruptData(reason) }
         }
         let isRecent = layout >= StateLayout.lives
         var rules = RuleTable()
@@ -113,7 +110,7 @@ extension Checkpoint {
             }
         }
         let capacity = Int(try reader.integer(Int64.self, in: 1...Int64(Int32.max)))
-        var configuration = DetectorConfiguration<Model>(
+        var configuration = DetectorConfiguration(
             levels: policies.levels, model: model, capacity: capacity, seed: try reader.integer())
         configuration.policies = policies
         if layout > StateLayout.jobs { configuration.wallOffset = try reader.integer() }
@@ -126,23 +123,25 @@ extension Checkpoint {
     }
 
     private mutating func readNode(
-        _ slot: Int, model: Model.Parameters, former: FormerDelays, from reader: inout BinaryReader
+        _ slot: Int, former: FormerDelays, from reader: inout BinaryReader
     ) throws(CorruptData) {
         guard try reader.bool() else {
             nodes.restoreVacantSlot()
             return clocks.append(StoredClock())
         }
-        var saved = try SavedNode<Model>(model, levelCount: nodes.levelCount, from: &reader)
+        var saved = try SavedNode(from: &reader)
         let record = saved.record
         let suspicions = saved.coldState.suspicions
         let counts = [0, nodes.levelCount]
-        guard nodes.canRestore(record), saved.levels.count == nodes.levelCount,
-            counts.contains(suspicions.recoveries.count), counts.contains(suspicions.causes.count),
-            record.isPaused == (saved.coldState.pause != nil)
-        else { throw CorruptData("the data of a node contradict each other, or the node occurs twice") }
+        let contradiction = CorruptData("the data of a node contradict each other, or the node occurs twice")
+        guard nodes.canRestore(record), counts.contains(suspicions.recoveries.count),
+            counts.contains(suspicions.causes.count), record.isPaused == (saved.coldState.pause != nil)
+        else { throw contradiction }
         saved.placeFormerJob(layout: reader.layout)
-        nodes.restore(record, saved.model, saved.coldState, saved.levels.map(\.state))
-        if !saved.restoreLevels(slot, in: &nodes), record.state.phase != .new {
+        nodes.restore(record, saved.coldState)
+        let levels = try saved.readModel(into: slot, of: &nodes, from: &reader)
+        guard levels.count == nodes.levelCount else { throw contradiction }
+        if levels.kept.nonzeroBitCount < nodes.levelCount, record.state.phase != .new {
             learner.updateLevels(slot, in: &nodes, after: nil)
         }
         clocks.append(saved.clock ?? StoredClock())

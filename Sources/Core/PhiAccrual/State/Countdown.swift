@@ -26,7 +26,7 @@ struct Countdown: Hashable, Sendable {
     var outageOfCarrier: Int64 = 0
 
     /// The allowance that `used` refers to. It leaves out a granted time, which the next run does not know.
-    static func allowance<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, after silence: Silence)
+    static func allowance(_ slot: Int, _ level: Int, in nodes: NodeTable, after silence: Silence)
         -> Duration?
     {
         Allowance.of(
@@ -54,7 +54,7 @@ extension Inspector {
             }
             countdown.used.append((allowance - (limit - present)).nanoseconds)
         }
-        if node.state.isWatched, nodes.models[slot].expectedGap != nil {
+        if node.state.isWatched, nodes[slot].expectedGap != nil {
             let due = silence.restart?.heartbeatDue ?? node.arrivedAt + nodes.interval(slot)
             countdown.untilDue = (due - now).nanoseconds
         }

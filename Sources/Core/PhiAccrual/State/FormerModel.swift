@@ -59,7 +59,7 @@ struct FormerModel {
         guard reader.layout >= StateLayout.lives else { return }
         try readBatches(from: &reader)
         guard reader.layout >= StateLayout.outages else { return }
-        if try ShortFloat(from: &reader) != .zero { try reader.skip(bytes: 12) }  // the last outage
+        if try ShortTimeSpan(from: &reader) != .zero { try reader.skip(bytes: 12) }  // the last outage
         guard reader.layout >= StateLayout.paces else { return }
         try reader.skip(bytes: 9)  // counts of calm gaps, and the pace before the last change
         try readHabits(from: &reader)
@@ -92,12 +92,12 @@ struct FormerModel {
     private mutating func readBatches(from reader: inout BinaryReader) throws(CorruptData) {
         if reader.layout >= StateLayout.countdowns {
             try reader.skip(bytes: 6)  // the times of the present batch
-            peak = TimeSpan(nanoseconds: try ShortFloat(from: &reader).value)
+            peak = try ShortTimeSpan(from: &reader).value
             try reader.skip(bytes: reader.layout >= StateLayout.contract ? 5 : 3)  // its counts and flags
             if reader.layout >= StateLayout.outages { try reader.skip(bytes: 3) }  // the evidence of batches
         } else {
             try reader.skip(bytes: 2)  // the time left of the present batch
-            let silence = TimeSpan(nanoseconds: try ShortFloat(from: &reader).value)
+            let silence = try ShortTimeSpan(from: &reader).value
             let isBetweenBatches = try reader.integer(UInt8.self, in: 0...15) & 2 != 0
             if isBetweenBatches { peak = silence }
         }

@@ -22,8 +22,8 @@ struct FormerSilence {
     }
 
     /// Starts the clock of a node that was read from a checkpoint.
-    func restore<Model>(
-        _ slot: Int, with delays: FormerDelays, holds: ActiveHolds, in nodes: inout NodeTable<Model>,
+    func restore(
+        _ slot: Int, with delays: FormerDelays, holds: ActiveHolds, in nodes: inout NodeTable,
         clocks: inout SilenceClocks
     ) {
         let node = nodes[slot]

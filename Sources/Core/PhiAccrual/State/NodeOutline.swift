@@ -15,15 +15,11 @@ package struct NodeOutline: Sendable {
 
 extension Inspector {
     /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func outlines(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeOutline], next: Int?) {
         let (slots, next) = nodes.page(from: cursor, limit: limit)
         return (slots.filter { nodes.coldStates[$0].identity != nil }.map { outline(ofSlot: $0, at: now) }, next)
     }
 
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func outline(of key: NodeKey, at now: Instant) -> NodeOutline? {
         nodes.slot(of: key).map { outline(ofSlot: $0, at: now) }
     }

@@ -16,16 +16,12 @@ package struct PersistedNode: Hashable, Sendable {
 extension Inspector {
     /// Persisted state of the named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the
     /// last slot.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func persistedNodes(from cursor: Int, limit: Int, at now: Instant) -> (page: [PersistedNode], next: Int?) {
         let (slots, next) = nodes.page(from: cursor, limit: max(1, limit))
         return (slots.compactMap { persistedNode(ofSlot: $0, at: now) }, next)
     }
 
     /// Persisted state of one node; nil if the node or its name is unknown.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func persistedNode(of key: NodeKey, at now: Instant) -> PersistedNode? {
         nodes.slot(of: key).flatMap { persistedNode(ofSlot: $0, at: now) }
     }

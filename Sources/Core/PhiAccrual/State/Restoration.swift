@@ -4,7 +4,7 @@ import PhiBinaryCoding
 ///
 /// The verdicts are those that subscribers have seen last. The learned state may be older, or be missing. The time
 /// between the runs is not silence: the node has the time that it had left from `soonest` on, and its present silence is not learned.
-struct Restoration<Model: ArrivalModel> {
+struct Restoration {
     let slot: Int
     /// The last published verdict of each level; nil for a level without one.
     let verdicts: [Verdict?]
@@ -37,17 +37,15 @@ struct Restoration<Model: ArrivalModel> {
 
     private struct Persisted {
         var countdown: Countdown?
-        var node: SavedNode<Model>
+        var node: SavedNode
     }
 
     /// - Parameters:
     ///   - bytes: What was learned of the node.
     ///   - timeouts: Those of the published verdicts, for each level. They shorten the time until `latest`.
     /// - Returns: False if `bytes` could not be read, so that the node starts without learned state.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     func restore(
-        _ bytes: [UInt8]?, of version: String, timeouts: () -> [Int64?], in nodes: inout NodeTable<Model>,
+        _ bytes: [UInt8]?, of version: String, timeouts: () -> [Int64?], in nodes: inout NodeTable,
         clocks: inout SilenceClocks, into events: inout [Event]
     ) -> Bool {
         let stored = bytes.flatMap { try? restoreLearned($0, of: version, in: &nodes) }
@@ -93,18 +91,17 @@ struct Restoration<Model: ArrivalModel> {
     // MARK: The node
 
     /// Returns nil, or throws, before it has changed anything.
-    private func restoreLearned(_ bytes: [UInt8], of version: String, in nodes: inout NodeTable<Model>)
+    private func restoreLearned(_ bytes: [UInt8], of version: String, in nodes: inout NodeTable)
         throws(CorruptData) -> Persisted?
     {
-        guard let layout = Model.layout(of: version) else { return nil }
+        guard let layout = nodes.settings.configuration.model.layout(of: version) else { return nil }
         var reader = BinaryReader(bytes)
         reader.layout = layout
         let countdown = try layout >= StateLayout.countdowns ? Countdown(from: &reader) : nil
-        let saved = try SavedNode<Model>(
-            nodes.settings.configuration.model, levelCount: nodes.levelCount, from: &reader)
+        var saved = try SavedNode(from: &reader)
         let record = saved.record
         guard record.key == nodes[slot].key else { return nil }
-        nodes.models[slot] = saved.model
+        let levels = try saved.readModel(into: slot, of: &nodes, from: &reader)
         nodes[slot].incarnation = record.incarnation
         nodes[slot].sequence = record.sequence
         nodes[slot].missing = record.missing
@@ -117,13 +114,13 @@ struct Restoration<Model: ArrivalModel> {
         nodes.coldStates[slot].senders = SenderArbiter(former: newest, discarded: saved.coldState.senders.discarded)
         // Earlier layouts have timeouts without the present bounds.
         let isOutdated =
-            !saved.restoreLevels(slot, in: &nodes) || layout < StateLayout.initialBudgets
+            levels.kept.nonzeroBitCount < nodes.levelCount || layout < StateLayout.initialBudgets
             || layout < StateLayout.contract && saved.timesOutBeforeAnnouncedInterval(slot, in: nodes)
         if isOutdated, record.state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
         return Persisted(countdown: countdown, node: saved)
     }
 
-    private func restoreRecord(_ stored: WatchedNode?, isSameLife: Bool, in nodes: inout NodeTable<Model>) {
+    private func restoreRecord(_ stored: WatchedNode?, isSameLife: Bool, in nodes: inout NodeTable) {
         var node = nodes[slot]
         node.lastArrival = now.nanoseconds
         node.flags = isExpected || stored?.flags.contains(.kept) == true ? [.exempt, .kept] : .exempt
@@ -147,7 +144,7 @@ struct Restoration<Model: ArrivalModel> {
     }
 
     private func restoreSuspicions(
-        of saved: SavedNode<Model>, _ countdown: Countdown, stopped: Instant, in nodes: inout NodeTable<Model>
+        of saved: SavedNode, _ countdown: Countdown, stopped: Instant, in nodes: inout NodeTable
     ) {
         var suspicions = saved.coldState.suspicions
         let persistedAt = countdown.persistedAt ?? saved.record.arrivedAt + .nanoseconds(countdown.silence)
@@ -187,9 +184,7 @@ struct Restoration<Model: ArrivalModel> {
     }
 
     /// Emits the node's verdict at levels that published none, or an earlier one.
-    private func emitMissingVerdicts(
-        in nodes: inout NodeTable<Model>, clocks: SilenceClocks, into events: inout [Event]
-    ) {
+    private func emitMissingVerdicts(in nodes: inout NodeTable, clocks: SilenceClocks, into events: inout [Event]) {
         for level in 0..<nodes.levelCount {
             let published = (level < logged.count ? logged[level] : nil) ?? .new
             let verdict = nodes[slot].state.verdict(atLevel: level)
@@ -204,7 +199,7 @@ struct Restoration<Model: ArrivalModel> {
     // MARK: Its silence
 
     /// States by when a node must be heard if it has no verdict or no timeout.
-    private func grantTime(in silence: inout Silence, published: () -> [Int64?], nodes: NodeTable<Model>) {
+    private func grantTime(in silence: inout Silence, published: () -> [Int64?], nodes: NodeTable) {
         guard nodes[slot].state.phase != .left, !nodes.followsJob(slot) else { return }
         for level in 0..<nodes.levelCount {
             if let own = nodes[slot].isJob ? nodes.joinWithin(slot)?.nanoseconds : nodes.timeout(slot, level) {
@@ -218,8 +213,7 @@ struct Restoration<Model: ArrivalModel> {
 
     /// Continues the persisted silence.
     /// - Parameter stopped: When the node was persisted.
-    private func resume(_ countdown: Countdown, stopped: Instant, _ silence: inout Silence, in nodes: NodeTable<Model>)
-    {
+    private func resume(_ countdown: Countdown, stopped: Instant, _ silence: inout Silence, in nodes: NodeTable) {
         var used = countdown.used
         var due = countdown.untilDue.map { stopped + .nanoseconds($0) }
         // As in `NodeStatus.missing`, a heartbeat is missing when it is half an interval late.
@@ -251,7 +245,7 @@ struct Restoration<Model: ArrivalModel> {
 
     /// Estimates when the earlier run suspected the node, so that its retention goes on. If that is over, the node is still kept
     /// until it could have been heard again.
-    private func dateSuspicions(in silence: inout Silence, nodes: NodeTable<Model>) -> [Instant] {
+    private func dateSuspicions(in silence: inout Silence, nodes: NodeTable) -> [Instant] {
         let state = nodes[slot].state
         var expiries = Array(repeating: Instant.earliest, count: nodes.levelCount)
         guard state.phase != .left, let lastHeard = silence.restart?.lastHeard else { return expiries }

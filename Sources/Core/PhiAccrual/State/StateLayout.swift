@@ -43,15 +43,15 @@ package enum StateLayout {
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }
 }
 
-extension ArrivalModel {
+extension DetectorSpec {
     /// Version of the stored state, as persisted nodes and checkpoints name it.
-    package static var persistedVersion: String { version(of: StateLayout.current) }
+    package var persistedVersion: String { version(of: StateLayout.current) }
 
-    private static func version(of layout: UInt32) -> String { stateVersion + StateLayout.suffix(layout) }
+    private func version(of layout: UInt32) -> String { stateVersion + StateLayout.suffix(layout) }
 
     /// The layout that a version names; nil if this detector cannot read it. Called for each stored node of a start, so
     /// it allocates nothing.
-    static func layout(of version: String) -> UInt32? {
+    func layout(of version: String) -> UInt32? {
         let (version, model) = (version.utf8, stateVersion.utf8)
         guard version.starts(with: model) else { return nil }
         return (StateLayout.codesByPosition...StateLayout.current).last {
@@ -60,17 +60,17 @@ extension ArrivalModel {
     }
 
     /// The versions of checkpoints that can be read, for messages.
-    static var readableVersions: String {
+    var readableVersions: String {
         "\(stateVersion) without a node version, or with node/\(StateLayout.codesByPosition) "
             + "to node/\(StateLayout.current)"
     }
 
     /// Whether persisted state of this version can be read.
-    package static func canRead(_ version: String) -> Bool { layout(of: version) != nil }
+    package func canRead(_ version: String) -> Bool { layout(of: version) != nil }
 
     /// For how long a node had been silent when it was persisted, in nanoseconds; 0 if the bytes do not say it. With the node's
     /// last arrival, that is a sign of life of a detector that heard no node before it was killed.
-    package static func persistedSilence(in bytes: [UInt8], of version: String) -> Int64 {
+    package func persistedSilence(in bytes: [UInt8], of version: String) -> Int64 {
         guard let layout = layout(of: version), layout >= StateLayout.countdowns else { return 0 }
         var reader = BinaryReader(bytes)
         reader.layout = layout

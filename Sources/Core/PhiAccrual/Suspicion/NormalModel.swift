@@ -27,9 +27,11 @@ package struct NormalModel: BaselineModel {
         package static let named: [NamedParameter<Self>] = [
             .window("window", \.window), .number("floor", \.floor, in: 0...100),
         ]
+        package func makeModels(levels: Int) -> any Models { Table(table: ModelTable(self, levels: levels)) }
     }
+    private struct Table: CompiledTable { var table: ModelTable<NormalModel> }
     /// Number of standard deviations beyond the mean at which φ reaches the policy's threshold.
-    package typealias Threshold = Double
+    package typealias LevelRule = Double
 
     package static let usesPolicy = true
 
@@ -44,7 +46,7 @@ package struct NormalModel: BaselineModel {
         floor = parameters.floor
     }
 
-    package static func threshold(for policy: Policy) -> Double {
+    package static func levelRule(for policy: Policy) -> Double {
         NormalTail.quantile(phi: policy.phiThreshold)
     }
 
@@ -74,15 +76,15 @@ package struct NormalModel: BaselineModel {
         deviation = max(1, max(floor * mean, variance.squareRoot()))
     }
 
-    @inline(always) package func timeout(until threshold: Double) -> Int64? {
-        mean.map { Int64(saturating: ($0 + threshold * deviation).rounded(.up)) }
+    package func timeout(under margin: Double) -> Int64? {
+        mean.map { Int64(saturating: ($0 + margin * deviation).rounded(.up)) }
     }
 
     package func phi(after silence: Int64) -> Double? {
         mean.map { max(0, -NormalTail.logSurvival((Double(silence) - $0) / deviation) / ln10) }
     }
 
-    @inline(always) package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
+    package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
     package var samples: Int { min(observed, window.count) }
 }
 

@@ -10,8 +10,8 @@ package struct TimeoutRule: Hashable, Sendable {
     private var maximum = Limit.never
     /// The least maximum that the levels after this one state. It limits only a default maximum.
     private var laterMaximum = Limit.never
-    /// A default maximum is at least this long, in nanoseconds; 0 for a stated one.
-    private var shortestMaximum: Int64 = 0
+    /// A default maximum is at least this long; 0 for a stated one.
+    private var shortestMaximum: Nanoseconds = 0
     /// The budget of a young node; nil if the stated budget is in force from the first heartbeat on.
     let initially: MistakeBudget.Rate?
     /// Whether the timeout is at least that of the level before.
@@ -55,12 +55,12 @@ package struct TimeoutRule: Hashable, Sendable {
     /// Default maximum timeout of the last level, in intervals. Each earlier level has half the maximum of the next.
     static let lastMaximum = 30.0
     /// Least default maximum. A shorter timeout would mostly measure the pauses of hosts and of the detector.
-    static let shortestDefaultMaximum: Int64 = 3_000_000_000  // ns
+    static let shortestDefaultMaximum: Nanoseconds = 3_000_000_000
     /// Minimum timeout of a young node, in intervals: a silence of two intervals, at any phase, and the lateness of one
     /// heartbeat are no suspicion.
     static let minimumOfYoung: Float = 3.2
     /// Minimum timeout before a node's first gap. The announced interval may be wrong.
-    private static let minimumWithoutGap: Int64 = 500_000_000  // ns
+    private static let minimumWithoutGap: Nanoseconds = 500_000_000
 
     /// The rules of all levels of a node, from the least certain level to the most certain one.
     static func rules(of policies: [Policy]) -> [TimeoutRule] {
@@ -149,20 +149,22 @@ package struct TimeoutRule: Hashable, Sendable {
         Int64(saturating: 1 / (Self.heartbeatsPerAge * statedBudget(interval: interval)))
     }
 
-    /// The timeout of a node whose interval is not known, in nanoseconds; nil if it depends on the interval.
+    /// The timeout of a node whose interval is not known; nil if it depends on the interval.
     /// - Parameter isStarting: Whether the node is in its first step, whose allowance a stated maximum limits.
-    func timeoutWithoutInterval(isStarting: Bool) -> Int64? {
+    func timeoutWithoutInterval(isStarting: Bool) -> Nanoseconds? {
         if case .timeout(.time(let time)) = rule { return time }
         guard isStarting, shortestMaximum == 0, case .time(let time) = maximum.notation else { return nil }
         return time < Allowance.withoutInterval(atLevel: level) ? time : nil
     }
 
-    /// The maximum timeout in nanoseconds.
+    /// The maximum timeout.
     /// - Parameters:
-    ///   - unit: The node's interval, in nanoseconds.
+    ///   - unit: The node's interval.
     ///   - previous: The maximum of the level before; 0 without one.
-    ///   - needed: A default maximum is at least this long, in nanoseconds.
-    @inline(always) func maximum(unit: Float, previous: Int64, hasGap: Bool, needed: Int64 = 0) -> Int64 {
+    ///   - needed: A default maximum is at least this long.
+    @inline(always) func maximum(unit: TimeSpan, previous: Nanoseconds, hasGap: Bool, needed: Nanoseconds = 0)
+        -> Nanoseconds
+    {
         var longest = maximum.time(unit: unit)
         if shortestMaximum > 0 {
             longest = max(longest, shortestMaximum, needed)
@@ -177,12 +179,12 @@ package struct TimeoutRule: Hashable, Sendable {
 
     /// The minimum timeout in nanoseconds, apart from that of the level before.
     /// - Parameter isYoung: Whether the budget of a young node is in force.
-    @inline(always) func minimum(unit: Float, isYoung: Bool, hasGap: Bool) -> Int64 {
-        var shortest: Int64 = 0
+    @inline(always) func minimum(unit: TimeSpan, isYoung: Bool, hasGap: Bool) -> Nanoseconds {
+        var shortest: Nanoseconds = 0
         if minimum != .none {
             shortest = minimum.time(unit: unit)
         } else if isYoung {
-            shortest = Int64(saturating: Double(Self.minimumOfYoung) * Double(unit))
+            shortest = Nanoseconds(saturating: Double(Self.minimumOfYoung) * Double(unit.nanoseconds))
         }
         return hasGap ? shortest : max(shortest, Self.minimumWithoutGap)
     }
@@ -190,13 +192,13 @@ package struct TimeoutRule: Hashable, Sendable {
 
 /// A bound in the form that computing needs: the shorter of a duration and a multiple of the interval.
 private struct Limit: Hashable, Sendable {
-    private var time: Int64  // ns; `.max`: no duration
+    private var time: Nanoseconds  // `.max`: no duration
     private var intervals: Float  // infinite: no multiple
 
     static let never = Limit(time: .max, intervals: .infinity)
     static let none = Limit(time: 0, intervals: 0)
 
-    private init(time: Int64, intervals: Float) { (self.time, self.intervals) = (time, intervals) }
+    private init(time: Nanoseconds, intervals: Float) { (self.time, self.intervals) = (time, intervals) }
     init(_ bound: TimeoutBound) {
         switch bound {
         case .time(let time): self.init(time: time, intervals: .infinity)
@@ -215,18 +217,18 @@ private struct Limit: Hashable, Sendable {
         return time == .max ? .never : .time(time)
     }
 
-    @inline(__always) func time(unit: Float) -> Int64 {
+    @inline(__always) func time(unit: TimeSpan) -> Nanoseconds {
         // Each heartbeat does this several times. The product is not negative, so rounding it is simple.
-        let rounded = Double(intervals) * Double(unit) + 0.5
-        return rounded < 0x1p63 ? min(time, Int64(rounded)) : time
+        let rounded = Double(intervals) * Double(unit.nanoseconds) + 0.5
+        return rounded < 0x1p63 ? min(time, Nanoseconds(rounded)) : time
     }
 }
 
 extension TimeoutRule {
     /// The shortest and the longest timeout of a default level for an established node. All times are seconds.
     package static func standardRange(atLevel level: Int, interval: Double) -> ClosedRange<Double> {
-        let rule = AdaptiveModel.thresholds(for: Level.standard.map(\.policy))[level]
-        let unit = Float(interval * 1e9)
+        let rule = AdaptiveModel.levelRules(for: Level.standard.map(\.policy))[level]
+        let unit = TimeSpan(nanoseconds: Float(interval * 1e9))
         let longest = rule.maximum(unit: unit, previous: 0, hasGap: true).seconds
         return min(longest, rule.minimum(unit: unit, isYoung: false, hasGap: true).seconds)...longest
     }

@@ -148,15 +148,15 @@ struct ReplayCommand: ParsableCommand {
         var chosen = (tried ?? (recorded == nil ? levels[0].policy : nil))?.phi.map(stated.with(threshold:)) ?? stated
         let profile = try profile.map { try $0.load() } ?? (chosen.isAdaptive && !isExact ? NetworkProfile.any : nil)
         if let profile { chosen = .adaptive(.init(profile: profile.lateness)) }
-        let standardModel = AdaptiveModel.Parameters(profile: NetworkProfile.any?.lateness)
+        let standardModel = DetectorSpec.adaptive(.init(profile: NetworkProfile.any?.lateness))
         if !chosen.isAdaptive || self.profile != nil {
             question.standard = StandardDetector(
                 levels: chosen.isAdaptive ? levels : Level.standard, model: standardModel)
         }
-        var run = ReplayRun(
+        let replay = ReplayRun(
             command: self, input: input, recorded: isExact ? recorded : nil, detector: chosen, levels: levels,
             question: question, tried: tried, profile: profile?.name)
-        try chosen.open(&run)
+        try replay.run()
     }
 
     private func question(trying policy: PolicySetting?, about levels: [Level]) throws -> ReplayQuestion {

@@ -9,9 +9,7 @@ import PhiTraces
 import PhiWatching
 
 /// Carries out `phi replay` with the chosen model.
-struct ReplayRun: ModelVisitor {
-    typealias Outcome = Void
-
+struct ReplayRun {
     let command: ReplayCommand
     let input: ArrivalFile
     /// The detector in the header of a recording whose inputs are all replayed; nil if only arrivals are.
@@ -24,24 +22,22 @@ struct ReplayRun: ModelVisitor {
     let profile: String?
     private let start = ContinuousClock.now
 
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-        if let tried, let reason = Model.refusal(of: tried) {
+    func run() throws {
+        if let tried, let reason = detector.refusal(of: tried) {
             throw ValidationError("\(InvalidPolicy(tried, refusedBecause: reason))")
         }
-        if let recorded { return try replayInputs(of: recorded, model, parameters) }
+        if let recorded { return try replayInputs(of: recorded) }
         // A file that turns out not to be in order is read again, which no output must precede.
         do {
-            try replayArrivals(model, parameters, presumingOrder: command.deadlines == nil && command.events == nil)
+            try replayArrivals(presumingOrder: command.deadlines == nil && command.events == nil)
         } catch let error as TraceError where error.needsSorting {
-            try replayArrivals(model, parameters, presumingOrder: false)
+            try replayArrivals(presumingOrder: false)
         }
     }
 
-    private func replayArrivals<Model: ArrivalModel>(
-        _: Model.Type, _ parameters: Model.Parameters, presumingOrder: Bool
-    ) throws {
-        var replay = TraceReplay<Model>(
-            levels: levels, model: parameters, interval: command.interval,
+    private func replayArrivals(presumingOrder: Bool) throws {
+        var replay = TraceReplay(
+            levels: levels, model: detector, interval: command.interval,
             job: command.jobs.replayed(in: command.reading.timezone), warmUp: command.warmUp,
             needsSteps: command.deadlines != nil || command.report != nil || input.isRecording, question: question)
         let source = try input.open(presumingOrder: presumingOrder)
@@ -62,10 +58,8 @@ struct ReplayRun: ModelVisitor {
         try notes.requireWhole()
     }
 
-    private func replayInputs<Model: ArrivalModel>(of recorded: String, _: Model.Type, _ parameters: Model.Parameters)
-        throws
-    {
-        var replay = RecordingReplay<Model>(of: recorded, model: parameters, question: question, warmUp: command.warmUp)
+    private func replayInputs(of recorded: String) throws {
+        var replay = RecordingReplay(of: recorded, model: detector, question: question, warmUp: command.warmUp)
         let output = try makeOutput()
         let reader = try RecordingReader(input.files)
         if !reader.hasClosings {
@@ -78,8 +72,8 @@ struct ReplayRun: ModelVisitor {
         if question.edit != nil {
             var plain = question
             plain.edit = nil
-            var unchanged = RecordingReplay<Model>(
-                of: recorded, model: parameters, question: plain, warmUp: command.warmUp)
+            var unchanged = RecordingReplay(
+                of: recorded, model: detector, question: plain, warmUp: command.warmUp)
             try unchanged.run(RecordingReader(input.files), onDamage: { _ in }, onStep: { _ in })
             findings.standard = unchanged.findings.map { (unchanged.report(), $0.costs) }
         }

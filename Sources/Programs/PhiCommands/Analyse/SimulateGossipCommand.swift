@@ -47,8 +47,7 @@ struct SimulateGossipCommand: ParsableCommand {
 
     func run() throws {
         let standard = ServiceConfiguration()
-        guard let parameters = standard.model.parameters as? AdaptiveModel.Parameters else { return }
-        var detector = Detector<AdaptiveModel>.Configuration(levels: standard.levels, model: parameters, seed: seed)
+        var detector = Detector.Configuration(levels: standard.levels, model: standard.model, seed: seed)
         detector.rules.all.hold = standard.suspicion.hold
         detector.rules.all.confirmations = confirmation.confirm
         var measurements = GossipMeasurements(watching: detector)

@@ -20,8 +20,8 @@ struct CallIntake {
 
     init(_ links: ServiceLinks) { self.links = links }
 
-    mutating func apply<Model>(
-        _ entries: [CallInbox.Entry], through intake: inout HeartbeatIntake, to fleet: inout WatchedFleet<Model>,
+    mutating func apply(
+        _ entries: [CallInbox.Entry], through intake: inout HeartbeatIntake, to fleet: inout WatchedFleet,
         at now: Instant
     ) {
         for start in stride(from: 0, to: entries.count, by: HeartbeatIntake.batch) {
@@ -36,7 +36,7 @@ struct CallIntake {
         }
     }
 
-    private mutating func conclude<Model>(_ entry: CallInbox.Entry, in fleet: inout WatchedFleet<Model>) {
+    private mutating func conclude(_ entry: CallInbox.Entry, in fleet: inout WatchedFleet) {
         let call = entry.call
         let key = call.node.key
         var outcome = PingOutcome.accepted

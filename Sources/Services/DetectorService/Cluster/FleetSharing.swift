@@ -31,9 +31,9 @@ struct Adoption {
     init(at now: Instant) { self.now = now }
 
     /// - Parameter admit: Applies a ping, unless a limit refuses it.
-    mutating func apply<Model>(
-        _ request: ClusterLink.Request, to fleet: inout WatchedFleet<Model>,
-        admit: (PendingPing, inout WatchedFleet<Model>) -> PingOutcome
+    mutating func apply(
+        _ request: ClusterLink.Request, to fleet: inout WatchedFleet,
+        admit: (PendingPing, inout WatchedFleet) -> PingOutcome
     ) {
         switch request {
         case .adopt(let changes): apply(changes, to: &fleet)
@@ -59,7 +59,7 @@ struct Adoption {
         }
     }
 
-    private mutating func catchUp<Model>(with state: SharedState, _ fleet: inout WatchedFleet<Model>) {
+    private mutating func catchUp(with state: SharedState, _ fleet: inout WatchedFleet) {
         let nodes = fleet.detector.inspector.identities
         for (_, node) in nodes { fleet.adoptLabels(of: node, at: now) }
         let names = Set(state.records.map(\.name))
@@ -87,13 +87,13 @@ struct Adoption {
         for record in onlyHere where state.keepsOwn { fleet.sharing?.note(.put(record)) }
     }
 
-    private mutating func apply<Model>(_ changes: [SharedChange], to fleet: inout WatchedFleet<Model>) {
+    private mutating func apply(_ changes: [SharedChange], to fleet: inout WatchedFleet) {
         hasChangedPauses = fleet.pauses.follow(changes)
         var wanted: [PolicyChange] = []
         for change in changes {
             switch change {
             case .put(.tuning(let level, let scope, let policy)):
-                if Model.refusal(of: policy) == nil {
+                if fleet.detector.model.refusal(of: policy) == nil {
                     wanted.append(PolicyChange(level: level, scope: scope, policy: policy))
                 }
             case .remove(.tuning(let level, let scope)):

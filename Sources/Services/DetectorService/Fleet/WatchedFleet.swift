@@ -5,11 +5,11 @@ import PhiStateStore
 /// The service's detector, with what applies to its nodes by name: labels, planned absences, and expectations.
 ///
 /// It collects the detector's events until the loop publishes them.
-struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
+struct WatchedFleet: ~Copyable {
     /// Tolerated error of civil time. A slewed clock, at 50 µs per tick, takes at least two ticks for it.
     private static var clockTolerance: Int64 { 100_000 }  // ns
 
-    var recorded: RecordingDetector<Model>
+    var recorded: RecordingDetector
     var pauses: PausePlan
     /// Nil outside a cluster.
     var sharing: FleetSharing?
@@ -33,14 +33,14 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// replays report the same times.
     private(set) var wallOffset: Int64
 
-    init(_ detector: Detector<Model>, labels: NodeLabels, pauses: PausePlan, wallOffset: Int64, at now: Instant) {
+    init(_ detector: Detector, labels: NodeLabels, pauses: PausePlan, wallOffset: Int64, at now: Instant) {
         recorded = RecordingDetector(detector, at: now)
         self.labels = labels
         self.pauses = pauses
         self.wallOffset = wallOffset
     }
 
-    var detector: Detector<Model> { @inline(__always) _read { yield recorded.detector } }
+    var detector: Detector { @inline(__always) _read { yield recorded.detector } }
 
     /// Whether the node is in one of the detector's shards.
     func watches(_ key: NodeKey) -> Bool { expected.isInShards(key) }

@@ -36,9 +36,9 @@ struct ConnectionIntake {
 
     /// A frame has named a node that is no job. The fleet is not changed: `inout` saves a copy.
     /// - Returns: Whether another process has sent it, through a connection that the node was not known to use.
-    mutating func note<Model>(
+    mutating func note(
         _ key: NodeKey, namedIn message: borrowing Message, from socket: Int, hasKeys: Bool,
-        in fleet: inout WatchedFleet<Model>
+        in fleet: inout WatchedFleet
     ) -> Bool {
         guard let id = connection(of: message, from: socket) else {
             noteOtherWay(of: key, in: &fleet)
@@ -52,7 +52,7 @@ struct ConnectionIntake {
     }
 
     /// A node is heard by HTTP, or by the detector's own probes.
-    mutating func noteOtherWay<Model>(of key: NodeKey, in fleet: inout WatchedFleet<Model>) {
+    mutating func noteOtherWay(of key: NodeKey, in fleet: inout WatchedFleet) {
         guard fleet.detector.hasCarrier(key) else { return }
         table.forget(key)
         table.carriers.note(key, at: nil)
@@ -60,8 +60,8 @@ struct ConnectionIntake {
 
     /// Reads which connections opened and closed. The detector is given a closed connection in the next turn, after
     /// everything that was sent through it has been received.
-    mutating func update<Model>(
-        _ fleet: inout WatchedFleet<Model>, from sockets: inout HeartbeatSockets, isDrained: Bool, isReliable: Bool
+    mutating func update(
+        _ fleet: inout WatchedFleet, from sockets: inout HeartbeatSockets, isDrained: Bool, isReliable: Bool
     ) throws(ZeroMQError) {
         guard table.awaitsUpdate || !sockets.areConnectionsQuiet else { return }
         var changes: [Connections.Change] = []

@@ -64,7 +64,7 @@ struct HeartbeatBatch {
     // MARK: Applying
 
     /// Gives the batch to the detector, and empties it.
-    mutating func apply<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
+    mutating func apply(to fleet: inout WatchedFleet, at now: Instant) {
         if !announced.isIdle {
             let changed = announced.beforeHeartbeats { fleet.detector.sender(of: $0) }
             announce(changed, to: &fleet, at: now)
@@ -83,9 +83,7 @@ struct HeartbeatBatch {
         heartbeats.removeAll(keepingCapacity: true)
     }
 
-    private mutating func announce<Model>(
-        _ nodes: [NodeAnnouncement], to fleet: inout WatchedFleet<Model>, at now: Instant
-    ) {
+    private mutating func announce(_ nodes: [NodeAnnouncement], to fleet: inout WatchedFleet, at now: Instant) {
         for node in nodes {
             if fleet.announce(node, at: now) { announcements.keep(node) }
         }

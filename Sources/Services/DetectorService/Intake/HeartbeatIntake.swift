@@ -92,8 +92,7 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// Receives the next batch from one of the sockets. Returns whether the socket had fewer messages than a batch.
-    mutating func receiveBatch<Model>(from index: Int, for fleet: inout WatchedFleet<Model>) throws(ZeroMQError) -> Bool
-    {
+    mutating func receiveBatch(from index: Int, for fleet: inout WatchedFleet) throws(ZeroMQError) -> Bool {
         let hasKeys = publishers?.followRules() != nil
         let awaitsCarriers = fleet.detector.hasStalledCarriers
         for _ in 0..<Self.batch {
@@ -110,7 +109,7 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// Adds a heartbeat that came by HTTP to the batch. For the limit on new nodes, all of these are one connection.
-    mutating func append<Model>(_ heartbeat: Heartbeat, of call: HeartbeatCall, for fleet: inout WatchedFleet<Model>) {
+    mutating func append(_ heartbeat: Heartbeat, of call: HeartbeatCall, for fleet: inout WatchedFleet) {
         if heartbeat.isLeaving, !fleet.detector.knows(heartbeat.key) { return }
         present.append(heartbeat)
         if newNodes.isChecking { sources.append(nil) }
@@ -124,7 +123,7 @@ struct HeartbeatIntake: ~Copyable {
     var hasBatch: Bool { !present.heartbeats.isEmpty || !pings.isEmpty }
 
     /// Gives the batch to the detector.
-    mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
+    mutating func applyBatch(to fleet: inout WatchedFleet, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
         heartbeatsOfTurn += present.heartbeats.count
@@ -142,14 +141,14 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// After the last batch of the turn that began at `start`. Returns the number of its heartbeats.
-    mutating func endTurn<Model>(since start: Instant, _ fleet: inout WatchedFleet<Model>) -> Int {
+    mutating func endTurn(since start: Instant, _ fleet: inout WatchedFleet) -> Int {
         if let received { links.delivered.add(received) }
         for input in refused.dequeue(at: start) { fleet.apply(input) }
         return exchange(&heartbeatsOfTurn, with: 0)
     }
 
     // Here and below, the fleet is not changed: `inout` saves a copy.
-    private mutating func read<Model>(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>) {
+    private mutating func read(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet) {
         do throws(MalformedHeartbeat) {
             // Accesses no other property: each access would count references, for every heartbeat.
             let (heartbeat, announces) = try message.withUnsafeBytes {
@@ -179,8 +178,8 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// The present message announces a node.
-    private mutating func noteConnection<Model>(
-        of key: NodeKey, from index: Int, hasKeys: Bool, in fleet: inout WatchedFleet<Model>
+    private mutating func noteConnection(
+        of key: NodeKey, from index: Int, hasKeys: Bool, in fleet: inout WatchedFleet
     ) {
         guard connections.note(key, namedIn: message, from: index, hasKeys: hasKeys, in: &fleet) else { return }
         noteIfWithoutKey(fleet.detector.identity(of: key))
@@ -195,8 +194,8 @@ struct HeartbeatIntake: ~Copyable {
         message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) }
     }
 
-    @inline(never) private mutating func readPing<Model>(
-        _ heartbeat: Heartbeat, from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>
+    @inline(never) private mutating func readPing(
+        _ heartbeat: Heartbeat, from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet
     ) throws(MalformedHeartbeat) {
         let node = try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
             let tail = UnsafeRawBufferPointer(rebasing: frame[HeartbeatFrame.compactSize...])
@@ -218,8 +217,8 @@ struct HeartbeatIntake: ~Copyable {
         if let id { connections.table.note(pingOf: ping.node.key, at: id) }
     }
 
-    @inline(never) private mutating func passesToCluster<Model>(
-        namelessPing ping: Heartbeat, for fleet: inout WatchedFleet<Model>
+    @inline(never) private mutating func passesToCluster(
+        namelessPing ping: Heartbeat, for fleet: inout WatchedFleet
     ) -> Bool {
         guard fleet.sharing != nil, let name = fleet.detector.identity(of: ping.key),
             let node = try? NodeAnnouncement(identity: name, labels: [:])
@@ -229,7 +228,7 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// - Returns: Whether the present message is a `SideFrame`.
-    private mutating func readSideFrame<Model>(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>)
+    private mutating func readSideFrame(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet)
         -> Bool
     {
         guard let frame = message.withUnsafeBytes({ SideFrame(decoding: $0) }) else { return false }
@@ -267,13 +266,12 @@ struct HeartbeatIntake: ~Copyable {
     // MARK: Pings
 
     /// Gives the detector a ping that came by HTTP or from the cluster. For the limit on new nodes, all of these are one connection.
-    mutating func apply<Model>(_ next: PendingPing, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome
-    {
+    mutating func apply(_ next: PendingPing, to fleet: inout WatchedFleet, at now: Instant) -> PingOutcome {
         fleet.watches(next.ping.node.key) ? admit(next, from: nil, to: &fleet, at: now) : .otherShard
     }
 
-    private mutating func admit<Model>(
-        _ pending: PendingPing, from source: Connections.ConnectionID?, to fleet: inout WatchedFleet<Model>,
+    private mutating func admit(
+        _ pending: PendingPing, from source: Connections.ConnectionID?, to fleet: inout WatchedFleet,
         at now: Instant
     ) -> PingOutcome {
         let ping = pending.ping
@@ -313,7 +311,7 @@ struct HeartbeatIntake: ~Copyable {
     // MARK: Limits
 
     /// Notes how many nodes there are, heartbeats of new ones for which there was no room, and the largest connections.
-    mutating func noteUsage<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) {
+    mutating func noteUsage(of fleet: inout WatchedFleet, at now: Instant) {
         largestConnections = connections.table.largest
         if movedNodes.update(down: links.downNodes.keys, in: &fleet, at: now) { receiveOnly(movedNodes.firstBytes) }
         links.limits.note(.nodes, used: fleet.detector.nodeCount)
@@ -327,8 +325,8 @@ struct HeartbeatIntake: ~Copyable {
 
     /// Whether the sender of the present message may publish for a node.
     /// - Parameter announced: The name in the message, if the announcement has changed.
-    @inline(__always) private mutating func isAuthorized<Model>(
-        for node: NodeKey, announced name: NodeIdentity?, in fleet: inout WatchedFleet<Model>
+    @inline(__always) private mutating func isAuthorized(
+        for node: NodeKey, announced name: NodeIdentity?, in fleet: inout WatchedFleet
     ) -> Bool {
         guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
@@ -340,7 +338,7 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// Removes heartbeats of new nodes from the batch if there are too many of them.
-    private mutating func refuseNewNodes<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) {
+    private mutating func refuseNewNodes(of fleet: inout WatchedFleet, at now: Instant) {
         var admitted: Set<NodeKey> = []
         var kept: [Heartbeat] = []
         var gate = NewNodeGate(nil, at: now)
@@ -361,7 +359,7 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     /// Whether a connection carries more trusted nodes than one program runs.
-    private func isRelay<Model>(_ id: Connections.ConnectionID?, in fleet: inout WatchedFleet<Model>) -> Bool {
+    private func isRelay(_ id: Connections.ConnectionID?, in fleet: inout WatchedFleet) -> Bool {
         guard let id else { return false }
         let nodes = connections.table.nodes(at: id)
         return nodes.count > 64 && nodes.prefix(1000).count(where: fleet.detector.trusts) > 64
@@ -372,7 +370,7 @@ struct HeartbeatIntake: ~Copyable {
     /// Whether a connection has closed that the detector does not know of yet.
     var hasClosedConnections: Bool { connections.table.hasClosed }
 
-    mutating func updateConnections<Model>(of fleet: inout WatchedFleet<Model>, isDrained: Bool, isReliable: Bool)
+    mutating func updateConnections(of fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool)
         throws(ZeroMQError)
     {
         try connections.update(&fleet, from: &sockets, isDrained: isDrained, isReliable: isReliable)

@@ -27,8 +27,8 @@ struct MovedNodes {
     /// Forgets the nodes that are back.
     /// - Parameter down: The nodes of open incidents. These include nodes that the detector has dropped.
     /// - Returns: Whether `firstBytes` has changed.
-    mutating func update<Model>(
-        down: @autoclosure () -> Set<NodeKey>, in fleet: inout WatchedFleet<Model>, at now: Instant
+    mutating func update(
+        down: @autoclosure () -> Set<NodeKey>, in fleet: inout WatchedFleet, at now: Instant
     )
         -> Bool
     {

@@ -8,14 +8,14 @@ import PhiZeroMQ
 ///
 /// One turn: wait, receive everything that has arrived, handle deadlines, publish the events, answer requests. `DetectorTurn`
 /// decides how long to rest, when to wake, and which deadlines may be handled. This type reads the clocks, and gives each part its share of the time.
-struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
+struct DetectorLoop: ~Copyable {
     /// Limits of a turn, so that deadlines and requests get their share.
     private static var messagesPerTurn: Int { 4096 }
     private static var timePerTurn: Duration { .milliseconds(5) }
     /// Interval at which records are passed to the recorder.
     private static var flushInterval: Duration { .milliseconds(100) }
 
-    private var fleet: WatchedFleet<Model>
+    private var fleet: WatchedFleet
     private var intake: HeartbeatIntake
     private var calls: CallIntake
     private var requests: RequestHandler
@@ -37,7 +37,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private var lastFlush: Instant
 
     init(
-        _ fleet: consuming WatchedFleet<Model>, _ intake: consuming HeartbeatIntake, recording: LoopRecording,
+        _ fleet: consuming WatchedFleet, _ intake: consuming HeartbeatIntake, recording: LoopRecording,
         learnedState: LearnedStateWriter?, source: LocalSource?, cluster: ClusterLink?, _ links: ServiceLinks,
         stop: WakeUp
     ) throws {
@@ -63,10 +63,6 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
-    // Unspecialised code would look up the types of this value's parts for each frame. The rest of a turn is
-    // specialised with it.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     mutating func run() throws(ZeroMQError) {
         while true {
             let asleep = links.now

@@ -4,10 +4,8 @@ import PhiEventLoop
 import PhiReceivingService
 import PhiZeroMQ
 
-/// Binds the heartbeat sockets and starts their thread, for any model.
-struct DetectorLoopStart: ModelVisitor {
-    typealias Outcome = (SocketThread, bound: [Endpoint])
-
+/// Binds the heartbeat sockets and starts their thread.
+struct DetectorLoopStart {
     let configuration: ServiceConfiguration
     let recovered: RecoveredState
     let labels: NodeLabels
@@ -19,14 +17,13 @@ struct DetectorLoopStart: ModelVisitor {
     let stop: WakeUp
     let failure: ThreadFailure
 
-    mutating func visit<Model: ArrivalModel>(
-        _ model: Model.Type, _ parameters: Model.Parameters
-    ) throws -> (SocketThread, bound: [Endpoint]) {
+    func start() throws -> (SocketThread, bound: [Endpoint]) {
         let (access, clocks, logger) = (links.access, links.clocks, links.logger)
-        var detectorConfiguration = Detector<Model>.Configuration(
-            levels: configuration.levels, model: parameters, capacity: configuration.limits.nodes,
+        var detectorConfiguration = Detector.Configuration(
+            levels: configuration.levels, model: configuration.model, capacity: configuration.limits.nodes,
             seed: UInt64.random(in: .min ... .max))
-        detectorConfiguration.policies = recovered.policies(over: configuration.policies, for: model, logger: logger)
+        detectorConfiguration.policies = recovered.policies(
+            over: configuration.policies, for: configuration.model, logger: logger)
         detectorConfiguration.rules = configuration.rules
         detectorConfiguration.wallOffset = clocks.civilOffset
         if let refusal = detectorConfiguration.refusal { throw refusal }
@@ -36,7 +33,7 @@ struct DetectorLoopStart: ModelVisitor {
             connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
             shard: shard, in: context)
         let bound = sockets.bound
-        var detector = Detector<Model>(detectorConfiguration)
+        var detector = Detector(detectorConfiguration)
         let (restored, away) = recovered.restore(
             into: &detector, of: configuration, members: source?.agent?.restored ?? [], logger: logger)
         links.publisher.put(.notice(.started(away: away), at: clocks.now))

@@ -11,7 +11,7 @@ struct IncidentChores {
     private static let interval = Duration.seconds(2)
     private static let maxNamed = 8
 
-    mutating func perform<Model>(in fleet: inout WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant) {
+    mutating func perform(in fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         guard now >= next else { return }
         let replaced = links.downNodes.replaced.withLock { $0 }
         next = now + Self.interval + .milliseconds(replaced.count)

@@ -45,7 +45,7 @@ struct LoopLog {
     }
 
     /// A maximum timeout can be compared with the interval once a node is trusted.
-    mutating func warnOfShortMaximum<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
+    mutating func warnOfShortMaximum(_ transition: Transition, in fleet: borrowing WatchedFleet) {
         guard transition.to == .trusted, transition.from == .learning, transition.effectivePolicy.origin.source != .job,
             let warning = transition.effectivePolicy.policy.warning(
                 level: fleet.detector.levels[transition.level].name, interval: transition.evidence.expected)
@@ -57,7 +57,7 @@ struct LoopLog {
 
     /// A node that sends less often than once in the retention time is forgotten between two heartbeats, and starts anew
     /// each time.
-    mutating func warnOfRetention<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
+    mutating func warnOfRetention(_ transition: Transition, in fleet: borrowing WatchedFleet) {
         guard transition.level == 0, transition.from == .suspected,
             let retention = fleet.detector.configuration.rules[transition.node.group].retention,
             let interval = transition.evidence.expected,

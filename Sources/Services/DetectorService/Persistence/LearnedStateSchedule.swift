@@ -91,7 +91,7 @@ struct LearnedStateSchedule {
 
     /// After a start many nodes are urgent. They and the pass must not stop each other.
     /// - Parameter now: Until when silence was observed.
-    mutating func nextPage<Model>(of nodes: Inspector<Model>, count: Int, at now: Instant) -> Page {
+    mutating func nextPage(of nodes: Inspector, count: Int, at now: Instant) -> Page {
         let size = Self.pageSize(for: count)
         var page = Page(nodes: persist(urgent.dequeue(upTo: size), of: nodes, at: now))
         guard urgent.isEmpty || nextPage >= nextPageOfPass else { return page }
@@ -133,7 +133,7 @@ struct LearnedStateSchedule {
     }
 
     /// Encodes nodes, which the caller must store.
-    mutating func persist<Model>(_ keys: [NodeKey], of nodes: Inspector<Model>, at now: Instant) -> [PersistedNode] {
+    mutating func persist(_ keys: [NodeKey], of nodes: Inspector, at now: Instant) -> [PersistedNode] {
         keys.compactMap { key in
             guard let node = nodes.persistedNode(of: key, at: now), let outline = nodes.outline(of: key, at: now) else {
                 return nil

@@ -34,16 +34,16 @@ struct LearnedStateWriter {
     }
 
     /// After a loss of the state store, jobs cannot wait for the next pass: their runs are in no event, and do not come again.
-    mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
+    mutating func persistJobsAgain(of fleet: inout WatchedFleet) {
         schedule.noteLossOfPages()
         persist(
             schedule.persist(Array(jobs.prefix(Self.jobsAtOnce)), of: fleet.detector.inspector, at: links.now),
-            of: Model.self)
+            of: fleet.detector.model)
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 
     /// If damage was the cause of the loss, the state store may lack pauses and tunings that are still in effect.
-    func persistRequestsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
+    func persistRequestsAgain(of fleet: inout WatchedFleet) {
         fleet.pauses.storeAll()
         let policies = fleet.detector.policies
         var changes = policies.entries.filter { $0.origin.source == .tune }.map {
@@ -61,7 +61,7 @@ struct LearnedStateWriter {
     /// A client that waits for its answer cannot send faster than the store writes. Other pings can, so their job is written at once
     /// only a few times a second, and then with the next page.
     /// - Parameter answers: They are delivered when that is done, and the events so far are persisted.
-    mutating func persist<Model>(pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, then answers: [PingAnswer]) {
+    mutating func persist(pinged: [NodeKey], of fleet: inout WatchedFleet, then answers: [PingAnswer]) {
         let now = links.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
         jobs.formUnion(pinged.filter { fleet.detector.knows($0) })
@@ -74,7 +74,7 @@ struct LearnedStateWriter {
                 keys.append(key)
             }
         }
-        persist(schedule.persist(keys, of: fleet.detector.inspector, at: now), of: Model.self)
+        persist(schedule.persist(keys, of: fleet.detector.inspector, at: now), of: fleet.detector.model)
         guard !answers.isEmpty else { return }
         let delivery = StoredPage.completion { [pings = links.pings] in pings.deliver(answers) }
         links.publisher.put(.reading { [publisher = links.publisher] _ in publisher.put(.learned(delivery)) })
@@ -82,10 +82,10 @@ struct LearnedStateWriter {
 
     /// Persists the next page, if one is due.
     /// - Parameter receivedUntil: Until when silence was observed.
-    mutating func proceed<Model>(with fleet: inout WatchedFleet<Model>, receivedUntil: Instant, at now: Instant) {
+    mutating func proceed(with fleet: inout WatchedFleet, receivedUntil: Instant, at now: Instant) {
         guard schedule.takesTurn(at: now, nextDeadline: fleet.recorded.nextDeadline) else { return }
         let page = schedule.nextPage(of: fleet.detector.inspector, count: fleet.detector.nodeCount, at: receivedUntil)
-        persist(page.nodes, of: Model.self)
+        persist(page.nodes, of: fleet.detector.model)
         if page.endsPass, !changedGroups.isEmpty {
             let changed = exchange(&changedGroups, with: [])
             persistGroups(of: fleet, where: changed.contains)
@@ -95,7 +95,7 @@ struct LearnedStateWriter {
     }
 
     /// Begins where the present pass is, with the nodes that were looked at longest ago.
-    mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
+    mutating func persistAll(of fleet: borrowing WatchedFleet, receivedUntil: Instant) {
         let end = links.now + Self.lastPass
         persistGroups(of: fleet) { _ in true }
         let first = schedule.cursor ?? 0
@@ -103,16 +103,16 @@ struct LearnedStateWriter {
             var cursor: Int? = slots.lowerBound
             while let slot = cursor, slots.contains(slot), links.now < end {
                 let (page, next) = fleet.detector.inspector.persistedNodes(from: slot, limit: 256, at: receivedUntil)
-                persist(page, of: Model.self)
+                persist(page, of: fleet.detector.model)
                 cursor = next
             }
         }
     }
 
-    private mutating func persist<Model: ArrivalModel>(_ persistedNodes: [PersistedNode], of model: Model.Type) {
+    private mutating func persist(_ persistedNodes: [PersistedNode], of model: DetectorSpec) {
         guard !persistedNodes.isEmpty else { return }
         for node in persistedNodes { changedGroups.insert(node.identity.group) }
-        let (offset, version) = (links.clocks.civilOffset, Model.persistedVersion)
+        let (offset, version) = (links.clocks.civilOffset, model.persistedVersion)
         let nodes = persistedNodes.map { node in
             StoredNode(
                 key: node.key, identity: node.identity, model: version, state: node.bytes,
@@ -121,10 +121,8 @@ struct LearnedStateWriter {
         links.publisher.put(.learned(.nodes(nodes)))
     }
 
-    private mutating func persistGroups<Model>(
-        of fleet: borrowing WatchedFleet<Model>, where hasChanged: (String) -> Bool
-    ) {
-        let (version, groups) = (Model.persistedVersion, fleet.detector.persistedGroups)
+    private mutating func persistGroups(of fleet: borrowing WatchedFleet, where hasChanged: (String) -> Bool) {
+        let (version, groups) = (fleet.detector.model.persistedVersion, fleet.detector.persistedGroups)
         // The group without a name is for nodes that have not announced theirs.
         for (group, bytes) in groups where hasChanged(group) || group.isEmpty {
             links.publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))

@@ -46,8 +46,8 @@ struct NodeRecovery {
     /// - Parameters:
     ///   - shard: An earlier run may have had another one. `Resharding` decides about the nodes that have moved.
     ///   - civilOffset: Offset from instants to civil time, in nanoseconds.
-    func restore<Model: ArrivalModel>(
-        into detector: inout Detector<Model>, of shard: Shard, from store: StateStore, _ deadlines: RejoinDeadlines,
+    func restore(
+        into detector: inout Detector, of shard: Shard, from store: StateStore, _ deadlines: RejoinDeadlines,
         civilOffset: Int64,
         logger: Logger
     ) -> Result {
@@ -60,7 +60,7 @@ struct NodeRecovery {
         for group in found.groups { groups[group.group] = group }
         func restore(group name: String) {
             guard let group = groups.removeValue(forKey: name) else { return }
-            guard Model.canRead(group.model) else { return result.unread += 1 }
+            guard detector.model.canRead(group.model) else { return result.unread += 1 }
             do throws(CorruptData) { try detector.restore(group: name, bytes: group.state, version: group.model) } catch
             {
                 result.unread += 1
@@ -99,7 +99,7 @@ struct NodeRecovery {
         do throws(StoreError) {
             result.unread += try store.forEachStoredNode { learned in
                 if learned.lastArrival > 0 {
-                    let silence = Model.persistedSilence(in: learned.state, of: learned.model)
+                    let silence = detector.model.persistedSilence(in: learned.state, of: learned.model)
                     result.lastArrival = max(result.lastArrival, learned.lastArrival.addingSaturated(silence))
                 }
                 withLearnedState.insert(learned.key)
@@ -142,7 +142,7 @@ struct NodeRecovery {
     }
 
     /// - Returns: The changes that remove the pauses of unknown nodes.
-    private func restorePauses<Model>(into detector: inout Detector<Model>, instant: (Int64) -> Instant)
+    private func restorePauses(into detector: inout Detector, instant: (Int64) -> Instant)
         -> [StoreChange]
     {
         var obsolete: [StoreChange] = []
@@ -169,13 +169,11 @@ extension StoreContents {
     }
 
     /// The configured policies with the tuned ones, and the tunings that no longer apply.
-    func policies<Model: ArrivalModel>(
-        over configured: PolicyTable, for model: Model.Type
-    ) -> (policies: PolicyTable, dropped: [Tuning]) {
+    func policies(over configured: PolicyTable, for model: DetectorSpec) -> (policies: PolicyTable, dropped: [Tuning]) {
         var (policies, dropped) = (configured, [Tuning]())
         for tuning in tunings {
             var tuned = policies
-            guard Model.refusal(of: tuning.policy) == nil, let level = policies.level(named: tuning.level) else {
+            guard model.refusal(of: tuning.policy) == nil, let level = policies.level(named: tuning.level) else {
                 dropped.append(tuning)
                 continue
             }

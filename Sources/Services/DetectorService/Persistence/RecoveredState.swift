@@ -139,9 +139,7 @@ struct RecoveredState {
     }
 
     /// The configured policies with the tuned ones. Removes tunings that no longer apply.
-    func policies<Model: ArrivalModel>(
-        over configured: PolicyTable, for model: Model.Type, logger: Logger
-    ) -> PolicyTable {
+    func policies(over configured: PolicyTable, for model: DetectorSpec, logger: Logger) -> PolicyTable {
         guard let kept else { return configured }
         let (policies, dropped) = kept.found.policies(over: configured, for: model)
         for tuning in dropped {
@@ -157,8 +155,8 @@ struct RecoveredState {
     ///
     /// - Parameter members: Nodes that a gossip agent expects, besides the configured ones.
     /// - Returns: What has become of the nodes, and how long no detector ran.
-    func restore<Model: ArrivalModel>(
-        into detector: inout Detector<Model>, of configuration: ServiceConfiguration, members: [NodeIdentity],
+    func restore(
+        into detector: inout Detector, of configuration: ServiceConfiguration, members: [NodeIdentity],
         logger: Logger
     ) -> (nodes: NodeRecovery.Result, away: Duration?) {
         guard let kept else { return (NodeRecovery.Result(), nil) }

@@ -13,8 +13,8 @@ struct Resharding {
     private var hasForgottenNodes = false
 
     /// Call it right after the node is restored, so that a forgotten node takes up no capacity.
-    mutating func handOver<Model>(
-        _ node: NodeIdentity, isJob: Bool, isPaused: Bool, in detector: inout Detector<Model>, at now: Instant,
+    mutating func handOver(
+        _ node: NodeIdentity, isJob: Bool, isPaused: Bool, in detector: inout Detector, at now: Instant,
         into events: inout [Event]
     ) {
         let key = NodeKey(of: node)

@@ -32,7 +32,7 @@ struct LoopRecording {
         waitsOfFile = waits
     }
 
-    mutating func start<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) throws {
+    mutating func start(_ fleet: inout WatchedFleet, at now: Instant) throws {
         guard let bounds = session.bounds else { return }
         // Earlier inputs are part of the checkpoint.
         _ = fleet.recorded.dequeueRecords()
@@ -41,7 +41,7 @@ struct LoopRecording {
     }
 
     /// A full disk must not keep the detector from starting.
-    mutating func startUnlessDiskIsFull<Model>(_ fleet: inout WatchedFleet<Model>, _ links: ServiceLinks) throws {
+    mutating func startUnlessDiskIsFull(_ fleet: inout WatchedFleet, _ links: ServiceLinks) throws {
         do { try start(&fleet, at: links.now) } catch let error as RecordingError where error.isDiskFull {
             report(failure: "\(error)", links, at: links.now)
         }
@@ -53,14 +53,14 @@ struct LoopRecording {
         links.publisher.put(.notice(.recordingStopped(reason), at: now))
     }
 
-    mutating func stop<Model>(_ fleet: inout WatchedFleet<Model>) {
+    mutating func stop(_ fleet: inout WatchedFleet) {
         fleet.recorded.isRecorded = false
         if let recorder { session.ending.add(recorder) }
         recorder = nil
     }
 
     /// Passes the inputs so far on, begins a new file if one is due, and reports a recorder that has failed.
-    mutating func flush<Model>(_ fleet: inout WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant) {
+    mutating func flush(_ fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         write(&fleet)
         fleet.recorded.limitRecent(at: now)
         guard let recorder else { return }
@@ -72,7 +72,7 @@ struct LoopRecording {
         }
     }
 
-    mutating func record<Model>(_ isOn: Bool, _ fleet: inout WatchedFleet<Model>, at now: Instant) throws(ControlError)
+    mutating func record(_ isOn: Bool, _ fleet: inout WatchedFleet, at now: Instant) throws(ControlError)
         -> RecordAnswer
     {
         guard let bounds = session.bounds else {
@@ -90,12 +90,12 @@ struct LoopRecording {
         return RecordAnswer(folder: bounds.folder, file: recorder?.path)
     }
 
-    private func write<Model>(_ fleet: inout WatchedFleet<Model>) {
+    private func write(_ fleet: inout WatchedFleet) {
         if let records = fleet.recorded.dequeueRecords() { recorder?.write(records) }
     }
 
     /// Makes the beginning of a file. Copies the detector at once; the returned closure encodes it.
-    private mutating func makeSegmentHeader<Model>(of fleet: borrowing WatchedFleet<Model>, at now: Instant)
+    private mutating func makeSegmentHeader(of fleet: borrowing WatchedFleet, at now: Instant)
         -> @Sendable () -> SegmentStart
     {
         waitsOfFile = waits

@@ -5,9 +5,9 @@ import PhiRecordings
 ///
 /// There are two segments: the present one, and the one before it. When the present segment is full, it replaces the
 /// earlier one.
-struct RecentInputs<Model: ArrivalModel>: Sendable {
+struct RecentInputs: Sendable {
     private struct Segment: Sendable {
-        var detector: Detector<Model>
+        var detector: Detector
         var start: Instant
         var inputs = PackedInputs()
     }
@@ -21,9 +21,9 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
     /// With more nodes nothing is kept: copying the detector would delay heartbeats.
     private static var maxNodes: Int { 20_000 }
     /// Whether the inputs of this detector are kept.
-    static func fits(_ detector: Detector<Model>) -> Bool { detector.nodeCount <= maxNodes }
+    static func fits(_ detector: Detector) -> Bool { detector.nodeCount <= maxNodes }
 
-    init(from detector: Detector<Model>, at start: Instant) { later = Segment(detector: detector, start: start) }
+    init(from detector: Detector, at start: Instant) { later = Segment(detector: detector, start: start) }
 
     mutating func append(_ input: DetectorInput) { later.inputs.append(input) }
     mutating func append(_ batch: Span<Heartbeat>, at now: Instant) { later.inputs.append(batch, at: now) }
@@ -31,13 +31,13 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
     /// In bytes.
     var size: Int { later.inputs.size + (earlier?.inputs.size ?? 0) }
 
-    func isFull(of detector: Detector<Model>, at now: Instant) -> Bool {
+    func isFull(of detector: Detector, at now: Instant) -> Bool {
         !Self.fits(detector) || later.inputs.heartbeatCount > Self.maxHeartbeats || later.inputs.size > Self.maxBytes
             || now - later.start > Self.longest && !later.inputs.isEmpty
     }
 
     /// Drops the earlier segment and starts a new one; nil if the detector has become too large.
-    func next(from detector: Detector<Model>, at now: Instant) -> RecentInputs? {
+    func next(from detector: Detector, at now: Instant) -> RecentInputs? {
         guard Self.fits(detector) else { return nil }
         var next = self
         next.earlier = later
@@ -47,7 +47,7 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
     }
 
     /// The detector's state at the beginning of the kept inputs, and the instant of that.
-    var beginning: (detector: Detector<Model>, at: Instant) {
+    var beginning: (detector: Detector, at: Instant) {
         let first = earlier ?? later
         return (first.detector, first.start)
     }

@@ -3,19 +3,19 @@ import PhiEvaluation
 import PhiRecordings
 
 /// The service's detector. Records all inputs, so that they can be applied again.
-struct RecordingDetector<Model: ArrivalModel> {
-    private(set) var detector: Detector<Model>
+struct RecordingDetector {
+    private(set) var detector: Detector
     /// Inputs since they were last dequeued, while `isRecorded`.
     private var records = RecordBuffer()
     /// Inputs of the last minutes; nil if none are kept.
-    private(set) var recent: RecentInputs<Model>?
+    private(set) var recent: RecentInputs?
     /// Whether a recorder needs the records.
     var isRecorded = false
     /// The nodes that the live page shows.
     var followed = FollowedNodes()
 
     /// - Parameter start: The first instant of the detector.
-    init(_ detector: Detector<Model>, at start: Instant) {
+    init(_ detector: Detector, at start: Instant) {
         self.detector = detector
         if RecentInputs.fits(detector) { recent = RecentInputs(from: detector, at: start) }
     }

@@ -44,7 +44,7 @@ struct BulkChange: Sendable {
     /// Changes the next nodes. Returns whether there are more.
     ///
     /// The pause of the selection changes before the first node does: a node that appears meanwhile may get a slot that was passed.
-    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
+    mutating func proceed(in fleet: inout WatchedFleet, at now: Instant)
         throws(ControlError) -> Bool
     {
         if !exchange(&hasBegun, with: true), sink != nil, let shown = fleet.sharing?.nodes {
@@ -80,8 +80,8 @@ struct BulkChange: Sendable {
     }
 
     /// - Returns: Whether the node was changed.
-    private mutating func apply<Model>(
-        to node: NodeIdentity, _ key: NodeKey, in fleet: inout WatchedFleet<Model>, at now: Instant
+    private mutating func apply(
+        to node: NodeIdentity, _ key: NodeKey, in fleet: inout WatchedFleet, at now: Instant
     ) -> Bool {
         switch action {
         case .pause, .window, .follow: note(end: fleet.updatePause(of: node, at: now))
@@ -95,9 +95,7 @@ struct BulkChange: Sendable {
         return true
     }
 
-    private mutating func apply<Model>(
-        toDropped dropped: DroppedNode, in fleet: inout WatchedFleet<Model>, at now: Instant
-    ) -> Bool {
+    private mutating func apply(toDropped dropped: DroppedNode, in fleet: inout WatchedFleet, at now: Instant) -> Bool {
         guard let node = try? NodeIdentity(group: dropped.group, name: dropped.node),
             !fleet.detector.knows(NodeKey(of: node))
         else { return false }
@@ -122,7 +120,7 @@ struct BulkChange: Sendable {
     }
 
     /// The answer, after the last step.
-    func answer<Model>(in fleet: borrowing WatchedFleet<Model>) throws(ControlError) -> SelectionAnswer {
+    func answer(in fleet: borrowing WatchedFleet) throws(ControlError) -> SelectionAnswer {
         guard count > 0 || hasChangedSelection else {
             throw ControlError(.noMatch, "no node matches \(selection), so nothing was changed")
         }

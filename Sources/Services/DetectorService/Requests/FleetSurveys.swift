@@ -5,10 +5,10 @@ import PhiHeartbeatProtocol
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {
     /// - Returns: The slot at which the survey ends early; nil if it needs more nodes.
-    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int?
+    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     /// - Parameter cursor: What `add` returned last.
-    func answer<Model>(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant)
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant)
 }
 
 /// Counts all nodes, and keeps the first ones in some order.
@@ -40,7 +40,7 @@ struct OverviewSurvey: FleetSurvey {
         (self.request, self.cells, self.deliver) = (request, cells?.next, deliver)
     }
 
-    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
         let (last, selectsAll) = (first.count < request.limit ? nil : first.last, request.nodes == NodeSelection())
         var found: [Candidate] = []
         for glance in page {
@@ -93,9 +93,7 @@ struct OverviewSurvey: FleetSurvey {
         return (a.glance.identity.group, a.glance.identity.name) < (b.glance.identity.group, b.glance.identity.name)
     }
 
-    func answer<Model>(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
-    ) {
+    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         var overview = OverviewAnswer(at: fleet.civilTime(of: now))
         overview.states = states.byName
         overview.budgetPerDay = budget * 86_400
@@ -147,7 +145,7 @@ struct NodeSearch: FleetSurvey {
     let sink: ReplySink
     var found: [NodesAnswer.Node] = []
 
-    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
         for glance in page where (filter.state ?? glance.state) == glance.state {
             guard fleet.isSelected(glance.identity, by: filter.nodes),
                 let node = fleet.describe(glance.identity, key: glance.key, at: now)
@@ -158,9 +156,7 @@ struct NodeSearch: FleetSurvey {
         return nil
     }
 
-    func answer<Model>(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
-    ) {
+    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         links.publisher.put(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
     }
 }
@@ -172,14 +168,12 @@ struct GroupSurvey: FleetSurvey {
     /// By bytes: names that only look alike are different groups.
     var groups: [[UInt8]: StateCounts] = [:]
 
-    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
         for glance in page { groups[Array(glance.identity.group.utf8), default: StateCounts()].add(glance.state) }
         return nil
     }
 
-    func answer<Model>(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
-    ) {
+    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         links.publisher.answerInBackground([sink]) {
             let rest = groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.dropFirst(offset)
             let page = rest.prefix(limit).map {

@@ -48,7 +48,7 @@ struct LongRequests {
 
     /// Does the next step of the first request that can go on. Views of the fleet come last.
     /// - Returns: The answer to a change that is complete.
-    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) -> EventPublisherInput? {
+    mutating func proceed(in fleet: inout WatchedFleet, at now: Instant) -> EventPublisherInput? {
         guard !requests.isEmpty else { return nil }
         let isChanging = fleet.detector.isChangingPolicies
         let urgent = requests.firstIndex { !$0.isFleetSurvey && (!isChanging || !$0.needsPolicies(at: now)) }
@@ -74,8 +74,8 @@ struct LongRequests {
     }
 
     /// One step. It ends by the clock, because the client's filter decides what a node costs.
-    private mutating func proceed<Model>(
-        with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet<Model>
+    private mutating func proceed(
+        with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet
     ) {
         var (cursor, now) = (first, links.now)
         let limit = now + .microseconds(150)

@@ -28,8 +28,8 @@ struct ArrivalsRequest: Sendable {
 
 extension ArrivalsRequest {
     /// Follows the node. If it was not followed, a replay finds its earlier gaps first.
-    func answer<Model>(
-        _ fleet: inout WatchedFleet<Model>, _ recording: LoopRecording, on thread: BackgroundThread,
+    func answer(
+        _ fleet: inout WatchedFleet, _ recording: LoopRecording, on thread: BackgroundThread,
         _ links: ServiceLinks, at now: Instant
     ) throws(ControlError) {
         let isDown = links.downNodes.keys.contains(NodeKey(of: node))

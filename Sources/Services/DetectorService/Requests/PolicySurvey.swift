@@ -54,7 +54,7 @@ struct PolicySurvey: Sendable {
     }
 
     /// Looks at the next nodes. Returns whether there are more.
-    mutating func advance<Model>(in detector: Detector<Model>) -> Bool {
+    mutating func advance(in detector: Detector) -> Bool {
         let levels =
             switch subject {
             case .policies: policies.levels.indices

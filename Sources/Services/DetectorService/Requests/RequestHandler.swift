@@ -56,8 +56,8 @@ struct RequestHandler {
     mutating func giveWay(after time: Duration, at now: Instant) { answersFrom = now + time * 3 }
 
     /// - Returns: The reply; nil if there is none, or it is sent later.
-    mutating func answer<Model>(
-        _ request: DetectorLoopInput.Request, _ fleet: inout WatchedFleet<Model>, _ intake: inout HeartbeatIntake,
+    mutating func answer(
+        _ request: DetectorLoopInput.Request, _ fleet: inout WatchedFleet, _ intake: inout HeartbeatIntake,
         _ recording: inout LoopRecording, at now: Instant
     ) -> EventPublisherInput? {
         switch request {
@@ -84,8 +84,8 @@ struct RequestHandler {
         return nil
     }
 
-    private mutating func perform<Model>(
-        _ request: DetectorRequest, for sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
+    private mutating func perform(
+        _ request: DetectorRequest, for sink: ReplySink, _ fleet: inout WatchedFleet,
         _ intake: borrowing HeartbeatIntake, _ recording: inout LoopRecording, at now: Instant
     ) throws(ControlError) -> EventPublisherInput? {
         if let reply = try UnwatchedNodeRequest(request, links)?.answer(to: sink, in: &fleet, at: now) { return reply }
@@ -152,14 +152,14 @@ struct RequestHandler {
     // MARK: Requests that take many turns
 
     /// Pauses the nodes of the maintenance windows that begin.
-    mutating func beginMaintenance<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) {
+    mutating func beginMaintenance(in fleet: inout WatchedFleet, at now: Instant) {
         for selection in fleet.pauses.beginWindows(at: now) {
             longRequests.append(BulkChange(action: .window, selection: selection, sink: nil))
         }
     }
 
     /// Does one step. Returns the reply if it was the last one.
-    mutating func continueLongRequest<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
+    mutating func continueLongRequest(in fleet: inout WatchedFleet, at now: Instant)
         -> EventPublisherInput?
     {
         longRequests.proceed(in: &fleet, at: now)
@@ -167,7 +167,7 @@ struct RequestHandler {
 
     mutating func begin(_ census: PendingCensus) { pendingCensus = census }
 
-    mutating func continueCensus<Model>(of fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake) {
+    mutating func continueCensus(of fleet: borrowing WatchedFleet, _ intake: borrowing HeartbeatIntake) {
         guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
         guard pending.proceed(in: fleet, at: links.now) else {
             return pendingCensus = pending
@@ -180,7 +180,7 @@ struct RequestHandler {
 
     // MARK: Queries
 
-    private func status<Model>(_ fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake)
+    private func status(_ fleet: borrowing WatchedFleet, _ intake: borrowing HeartbeatIntake)
         -> DetectorStatus
     {
         let counts = fleet.detector.heartbeatCounts
@@ -194,8 +194,8 @@ struct RequestHandler {
 
     // MARK: Changes
 
-    private mutating func tune<Model>(
-        _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>, at now: Instant
+    private mutating func tune(
+        _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet, at now: Instant
     ) throws(ControlError) {
         let (policies, level) = try fleet.policies(after: request, at: now)
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
@@ -209,8 +209,8 @@ struct RequestHandler {
         longRequests.append(survey)
     }
 
-    private mutating func pause<Model>(
-        _ request: PauseRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>, at now: Instant
+    private mutating func pause(
+        _ request: PauseRequest, to sink: ReplySink, _ fleet: inout WatchedFleet, at now: Instant
     ) throws(ControlError) -> EventPublisherInput? {
         let until = now + request.duration
         switch request.target {
@@ -225,8 +225,8 @@ struct RequestHandler {
         }
     }
 
-    private mutating func apply<Model>(
-        _ request: ClusterLink.Request, _ fleet: inout WatchedFleet<Model>,
+    private mutating func apply(
+        _ request: ClusterLink.Request, _ fleet: inout WatchedFleet,
         _ intake: inout HeartbeatIntake, at now: Instant
     ) {
         var adoption = Adoption(at: now)
@@ -241,7 +241,7 @@ struct RequestHandler {
         for notice in adoption.tunings { links.publisher.put(notice) }
     }
 
-    private func apply<Model>(_ reload: Reload, to fleet: inout WatchedFleet<Model>, at now: Instant) {
+    private func apply(_ reload: Reload, to fleet: inout WatchedFleet, at now: Instant) {
         let configuration = reload.configuration
         fleet.apply(.rules(configuration.rules, at: now))
         fleet.minTrusted = configuration.incidents.minTrusted

@@ -18,7 +18,7 @@ struct TuningSurvey: FleetSurvey {
     /// The replays that judge the suggestions of one answer read so many inputs at most. That takes a fraction of a second.
     private static let replayedBytes = 4 << 20
 
-    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
         var nodes: [TunedNode] = []
         for glance in page where !glance.isForeign && selection.admits(group: glance.identity.group) {
             let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)
@@ -28,9 +28,8 @@ struct TuningSurvey: FleetSurvey {
         return nil
     }
 
-    func answer<Model>(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
-    ) {
+    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
+        let model = fleet.detector.model
         let policies = fleet.detector.policies
         @Sendable func finish(_ answer: @escaping @Sendable (FleetPast, AlertRule) throws -> [UInt8]) {
             links.publisher.put(.answered(.past(.tuning(answer), to: sink)))
@@ -48,12 +47,13 @@ struct TuningSurvey: FleetSurvey {
                         replays = 0
                     }
                     let advice = Advisor.advise(
-                        nodes, under: policies, after: past, isSupported: { Model.refusal(of: $0) == nil }
+                        nodes, under: policies, after: past, isSupported: { model.refusal(of: $0) == nil }
                     ) { request in
                         guard replays > 0 else { return nil }
                         replays -= 1
                         let question = WhatIf(
-                            recent: recent, request: request, level: 0, policies: policies, nodes: nodes, now: now)
+                            model: model, recent: recent, request: request, level: 0, policies: policies, nodes: nodes,
+                            now: now)
                         return try? question.replay().answer(after: past, alerts).effect
                     }
                     return try WireJSON.encode(advice)
@@ -62,7 +62,7 @@ struct TuningSurvey: FleetSurvey {
                 try thread.run(
                     { [recent = fleet.recorded.recent] in
                         let question = WhatIf(
-                            recent: recent, request: request, level: level, policies: policies,
+                            model: model, recent: recent, request: request, level: level, policies: policies,
                             nodes: Array(pages.joined()), now: now)
                         return Result { try question.replay() }
                     },

@@ -37,7 +37,7 @@ struct UnwatchedNodeRequest {
     }
 
     /// Nil if the request takes its usual way.
-    func answer<Model>(to sink: ReplySink, in fleet: inout WatchedFleet<Model>, at now: Instant) throws(ControlError)
+    func answer(to sink: ReplySink, in fleet: inout WatchedFleet, at now: Instant) throws(ControlError)
         -> EventPublisherInput?
     {
         guard !fleet.detector.knows(NodeKey(of: node)) else { return nil }

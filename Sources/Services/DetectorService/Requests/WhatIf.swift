@@ -5,9 +5,10 @@ import PhiTuning
 
 /// Applies the recent inputs twice: under the present policies, and with another policy among them. If policies were
 /// tuned in that time, neither run repeats the decisions made then.
-struct WhatIf<Model: ArrivalModel>: Sendable {
+struct WhatIf: Sendable {
+    let model: DetectorSpec
     /// Nil if the detector has too many nodes to keep their inputs.
-    let recent: RecentInputs<Model>?
+    let recent: RecentInputs?
     let request: WhatIfRequest
     /// Index of the level in the detector's levels.
     let level: Int
@@ -78,7 +79,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         var proposed = policies
         for scope in scopes {
             let policy = try request.edit.applied(in: policies, to: scope, level: level)
-            if let reason = Model.refusal(of: policy) {
+            if let reason = model.refusal(of: policy) {
                 throw ControlError(.invalidPolicy, InvalidPolicy(policy, refusedBecause: reason).description)
             }
             proposed.set(policy, level: level, from: Origin(.tune, for: scope))
@@ -92,7 +93,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
     /// - Parameter longSilences: See `SuspicionEndings`.
     private func evaluate(
         where isJudged: @escaping (NodeIdentity?) -> Bool, under policies: PolicyTable,
-        longSilences: Set<Silence>? = nil, atEnd: (Detector<Model>) -> Void
+        longSilences: Set<Silence>? = nil, atEnd: (Detector) -> Void
     ) -> WhatIfResult {
         let levels = policies.levels.count
         var accumulator = QualityAccumulator(SuspicionEndings(level: level, of: levels, longSilences: longSilences))

@@ -169,17 +169,4 @@ extension DetectorSpec {
         let parts = text.lowercased().split(separator: ",", omittingEmptySubsequences: false)
         try self.init(parsing: parts.map(\.trimmedSetting).joined(separator: ","))
     }
-
-    /// Why this detector cannot follow a policy; nil if it can.
-    func refusal(of policy: Policy) -> String? {
-        struct CapabilityCheck: ModelVisitor {
-            typealias Outcome = String?
-            let policy: Policy
-            func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> String? {
-                Model.refusal(of: policy)
-            }
-        }
-        var question = CapabilityCheck(policy: policy)
-        return (try? open(&question)) ?? nil
-    }
 }

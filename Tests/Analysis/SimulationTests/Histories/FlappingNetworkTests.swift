@@ -28,7 +28,7 @@ import Testing
         let gaps = gaps(before: end, using: &random)
         let slowNodes = 1...Int.random(in: 1...5, using: &random)
         let level = try Level(name: "suspect", policy: Policy(parsing: "timeout=\(Self.timeout)s"))
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: [level], model: .init(), seed: seed)
+        var configuration = Detector.Configuration(levels: [level], model: .adaptive(), seed: seed)
         configuration.rules.all.hold = HoldRule()
         var detector = Detector(configuration)
         var events: [Event] = []

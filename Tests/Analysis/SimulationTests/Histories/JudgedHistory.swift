@@ -11,7 +11,7 @@ struct JudgedHistory {
 
     init(_ history: HistoryGenerator) throws {
         let levels = Level.standard(for: .adaptive(.init()))
-        var detector = Detector<AdaptiveModel>(.init(levels: levels, model: .init()))
+        var detector = Detector(.init(levels: levels, model: .adaptive()))
         var judges = history.senders.map(SilenceJudge.init)
         for step in history.steps {
             var events: [Event] = []
@@ -33,7 +33,7 @@ struct JudgedHistory {
 
     /// As the service does it, which expects the configured nodes again.
     private static func restart(
-        _ detector: inout Detector<AdaptiveModel>, from stop: Instant, to start: Instant,
+        _ detector: inout Detector, from stop: Instant, to start: Instant,
         expecting expected: [HistoryGenerator.Sender], into events: inout [Event]
     ) {
         detector = detector.restarted(after: stop, at: start, expecting: Set(expected.map(\.last.key)), into: &events)

@@ -45,7 +45,7 @@ struct StallWorld {
     private(set) var suspicions: [String: Double] = [:]
     private(set) var now = 0.0
     let interval: Double
-    private var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
+    private var detector = Detector(.init(levels: Level.standard, model: .adaptive()))
     private var senders: [(name: String, next: Heartbeat)] = []
 
     init(interval: Double, waits: AlertWaits) {

@@ -1,7 +1,8 @@
 import Foundation
-import PhiAccrual
 import PhiTestSupport
 import Testing
+
+@testable import PhiAccrual
 
 @Suite struct `The adaptive model` {
     @Test(arguments: 0..<100 as Range<UInt64>) func `never becomes less suspicious, and stays finite for a year`(
@@ -40,7 +41,7 @@ import Testing
         let node = node(phis.map(Policy.phi), random: &random, gaps: Int.random(in: 1...3000, using: &random))
         for (level, phi) in phis.enumerated() {
             let timeout = try #require(node.timeout(level))
-            guard timeout < .max / 4, node.model.timeoutBasis(in: node.levelStates[level]) == .rule else { continue }
+            guard timeout < .max / 4, node.levelStates[level].basis == .rule else { continue }
             let slack = 2 + timeout >> 40
             #expect(try #require(node.model.phi(after: timeout.addingSaturated(slack))) >= phi * (1 - 1e-9))
             #expect(try #require(node.model.phi(after: timeout - slack)) <= phi * (1 + 1e-9) + 1e-9)
@@ -82,8 +83,8 @@ import Testing
     @Test(arguments: [0.01, 0.003]) func `keeps a mistake budget`(rate: Double) {
         var random = SplitMix64(seed: 3)
         let gaps = (0..<100_000).map { _ in Arrival(gap: Int64(1e9 + 3e8 * random.exponential()), step: 1) }
-        var sweep = ThresholdSweep<AdaptiveModel>(
-            [AdaptiveModel.threshold(for: .mistakes(MistakeBudget(.perHeartbeat(rate))))],
+        var sweep = PolicySweep<AdaptiveModel>(
+            [AdaptiveModel.levelRule(for: .mistakes(MistakeBudget(.perHeartbeat(rate))))],
             group: AdaptiveModel.makeGroupState())
         sweep.run(gaps, with: AdaptiveModel(.init()), unit: 1e9, warmUp: 200)
         let ratio = Double(sweep.costs[0].mistakes) / Double(sweep.samples) / rate

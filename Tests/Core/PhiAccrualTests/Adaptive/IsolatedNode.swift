@@ -7,7 +7,7 @@ struct IsolatedNode {
     private var other = AdaptiveModel(.init())
     /// What its heartbeats announce, in nanoseconds.
     private var announcedInterval: Float = 0
-    let thresholds: [AdaptiveModel.Threshold]
+    let thresholds: [AdaptiveModel.LevelRule]
     private(set) var levelStates: [AdaptiveModel.LevelState]
 
     /// Each policy stands alone, without the defaults that a detector fills in.
@@ -15,16 +15,16 @@ struct IsolatedNode {
         _ policies: [Policy] = [], announcedInterval: Int64 = 0,
         group: AdaptiveModel.GroupState = AdaptiveModel.makeGroupState()
     ) {
-        self.init(policies.map(AdaptiveModel.threshold(for:)), announcedInterval: announcedInterval, group: group)
+        self.init(policies.map(AdaptiveModel.levelRule(for:)), announcedInterval: announcedInterval, group: group)
     }
     /// The policies are the levels of one detector.
     init(levels policies: [Policy], announcedInterval: Int64 = .seconds(1)) {
         self.init(
-            AdaptiveModel.thresholds(for: policies), announcedInterval: announcedInterval,
+            AdaptiveModel.levelRules(for: policies), announcedInterval: announcedInterval,
             group: AdaptiveModel.makeGroupState())
     }
     private init(
-        _ thresholds: [AdaptiveModel.Threshold], announcedInterval: Int64, group: AdaptiveModel.GroupState
+        _ thresholds: [AdaptiveModel.LevelRule], announcedInterval: Int64, group: AdaptiveModel.GroupState
     ) {
         self.group = group
         self.thresholds = thresholds
@@ -43,7 +43,7 @@ struct IsolatedNode {
     }
     mutating func observe(_ arrival: Arrival, timestampUncertainty: Int64 = 0) {
         var arrival = arrival
-        arrival.announcedInterval = announcedInterval
+        arrival.announcedInterval = TimeSpan(nanoseconds: announcedInterval)
         model.observe(arrival, in: &group)
         updateLevels(after: arrival, timestampUncertainty: timestampUncertainty)
     }
@@ -75,9 +75,9 @@ struct IsolatedNode {
     }
 
     /// Timeout of a level, in nanoseconds after the last arrival.
-    func timeout(_ level: Int = 0) -> Int64? { model.timeout(until: thresholds[level], in: levelStates[level]) }
+    func timeout(_ level: Int = 0) -> Int64? { model.timeout(under: thresholds[level], in: levelStates[level]) }
     func shortfall(_ level: Int = 0) -> BudgetShortfall? {
-        guard model.isBudgetInfeasible(in: levelStates[level]) else { return nil }
+        guard AdaptiveModel.isBudgetInfeasible(in: levelStates[level]) else { return nil }
         return model.shortfall(of: thresholds[level], in: levelStates[level], within: maxima[level])
     }
     var maxima: [Int64] {

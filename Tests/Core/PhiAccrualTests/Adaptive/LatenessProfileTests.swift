@@ -74,8 +74,8 @@ import Testing
 
     @Test func `is the starting point of every group of a detector`() throws {
         func deadline(_ profile: LatenessProfile?, group: String) throws -> Int64 {
-            var detector = Detector<AdaptiveModel>(
-                .init(levels: [.suspect(.price(200))], model: .init(profile: profile)))
+            var detector = Detector(
+                .init(levels: [.suspect(.price(200))], model: .adaptive(.init(profile: profile))))
             var events: [Event] = []
             let now = Instant(nanoseconds: 0)
             let key = NodeKey(rawValue: 7)

@@ -175,7 +175,7 @@ private struct RandomGaps {
     private func maxima(_ texts: [String], unit: Float) throws -> [Int64] {
         var last: Int64 = 0
         return TimeoutRule.rules(of: try texts.map { try Policy(parsing: $0) }).map { rule in
-            last = rule.maximum(unit: unit, previous: last, hasGap: true)
+            last = rule.maximum(unit: TimeSpan(nanoseconds: unit), previous: last, hasGap: true)
             return last
         }
     }

@@ -7,17 +7,12 @@ struct Baseline {
     private(set) var model: any BaselineModel
 
     init(_ text: String) throws {
-        var models = BaselineVisitor()
         let spec = try DetectorSpec(parsing: text.split(separator: " ").joined(separator: ","))
-        guard let model = try spec.open(&models) else { throw Unknown(text: text) }
+        guard let model = Self.makeModel(spec.parameters) else { throw Unknown(text: text) }
         self.model = model
     }
-    private struct BaselineVisitor: ModelVisitor {
-        typealias Outcome = (any BaselineModel)?
-
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> (any BaselineModel)? {
-            model.init(parameters) as? any BaselineModel
-        }
+    private static func makeModel<Parameters: DetectorParameters>(_ parameters: Parameters) -> (any BaselineModel)? {
+        Parameters.Model(parameters) as? any BaselineModel
     }
     struct Unknown: Error {
         var text: String
@@ -39,8 +34,8 @@ struct Baseline {
     func phi(after silence: Int64) -> Double? { model.phi(after: silence) }
     func timeout(phi: Double = 8) -> Int64? { Self.timeout(model, phi) }
     private static func timeout<Model: BaselineModel>(_ model: Model, _ phi: Double) -> Int64? {
-        let threshold = Model.threshold(for: .phi(phi))
-        return model.timeout(until: threshold, in: Model.levelState(of: threshold))
+        let threshold = Model.levelRule(for: .phi(phi))
+        return model.timeout(under: threshold, in: Model.levelState(of: threshold))
     }
 
     /// Detectors of each kind, with default and with other parameters.

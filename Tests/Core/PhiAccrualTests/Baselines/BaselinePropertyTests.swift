@@ -109,8 +109,8 @@ import Testing
         #expect(first.phi(after: 12345) == second.phi(after: 12345))
     }
 
-    private func deadline<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> Int64? {
-        var detector = Detector<Model>(.init(levels: [.suspect(.phi(8))], model: parameters))
+    private func deadline(_ parameters: any DetectorParameters) -> Int64? {
+        var detector = Detector(.init(levels: [.suspect(.phi(8))], model: DetectorSpec(parameters)))
         var events: [Event] = []
         for number in 0..<10 as Range<UInt32> {
             let heartbeat = Heartbeat(
@@ -120,13 +120,13 @@ import Testing
         return detector.deadline(of: .named("a"), level: 0)?.nanoseconds
     }
     @Test func `works in the detector like any other model`() {
-        #expect(deadline(FixedModel.self, .init()) == .milliseconds(900) + .seconds(3))
-        #expect(deadline(ChenModel.self, .init()) == .milliseconds(1100))
-        #expect(deadline(TwoWindowModel.self, .init()) == .milliseconds(1100))
-        #expect(deadline(SelfTuningModel.self, .init()) == .milliseconds(1100))
-        #expect(deadline(BertierModel.self, .init()) == .milliseconds(1000))
-        #expect(deadline(EmpiricalModel.self, .init()) == .milliseconds(900) + 111_111_112)
-        #expect(deadline(ExponentialModel.self, .cassandra) == .milliseconds(900) + 5_341_997_416)  // (2 + 0.9) / 10 s
-        #expect(deadline(ExponentialModel.self, .chitchat) == .milliseconds(900) + 14_800_000_000)  // (25 + 0.9) / 14 s
+        #expect(deadline(FixedModel.Parameters()) == .milliseconds(900) + .seconds(3))
+        #expect(deadline(ChenModel.Parameters()) == .milliseconds(1100))
+        #expect(deadline(TwoWindowModel.Parameters()) == .milliseconds(1100))
+        #expect(deadline(SelfTuningModel.Parameters()) == .milliseconds(1100))
+        #expect(deadline(BertierModel.Parameters()) == .milliseconds(1000))
+        #expect(deadline(EmpiricalModel.Parameters()) == .milliseconds(900) + 111_111_112)
+        #expect(deadline(ExponentialModel.Parameters.cassandra) == .milliseconds(900) + 5_341_997_416)  // (2 + 0.9) / 10 s
+        #expect(deadline(ExponentialModel.Parameters.chitchat) == .milliseconds(900) + 14_800_000_000)  // (25 + 0.9) / 14 s
     }
 }

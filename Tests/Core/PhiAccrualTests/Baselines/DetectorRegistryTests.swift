@@ -12,9 +12,8 @@ import Testing
         return try files.compactMap { $0 as? URL }.filter { $0.pathExtension == type }
             .map { try String(contentsOf: $0, encoding: .utf8) }
     }
-    private static func models(_ entries: [DetectorRegistry.Entry]) throws -> [String] {
-        var names = TypeNames()
-        return try entries.map { try $0.spec.open(&names) }
+    private static func nameOfModel<Parameters: DetectorParameters>(_: Parameters) -> String {
+        "\(Parameters.Model.self)"
     }
 
     @Test func `lists each model exactly once`() throws {
@@ -22,7 +21,7 @@ import Testing
             text.matches(of: /package struct (\w+): (?:Arrival|Baseline)Model/).map { String($0.output.1) }
         }
         #expect(declarations.count == 11)
-        #expect(try Self.models(DetectorRegistry.all).sorted() == declarations.sorted())
+        #expect(DetectorRegistry.all.map { Self.nameOfModel($0.spec.parameters) }.sorted() == declarations.sorted())
     }
     @Test func `gives each model and preset a unique name`() {
         #expect(
@@ -32,18 +31,6 @@ import Testing
             ])
         #expect(Set(DetectorSpec.names).count == DetectorSpec.names.count)
         for entry in DetectorRegistry.all { #expect(entry.spec.description.split(separator: ",")[0] == entry.name) }
-    }
-    /// Loops over heartbeats are five to ten times slower for a model that they are not specialised for.
-    @Test func `has specialised loops for each model`() throws {
-        let texts = try Self.texts(in: "Sources/Core/PhiAccrual", ofType: "swift")
-        func specializations(_ text: String) -> [String] {
-            text.matches(of: /@specialized\(where Model == (\w+)\)/).map { String($0.output.1) }
-        }
-        let models = try Self.models(DetectorRegistry.all)
-        let registry = try #require(texts.first { $0.contains("package enum DetectorRegistry") })
-        #expect(specializations(registry).sorted() == models.sorted())
-        let detector = try #require(texts.first { $0.contains("package struct Detector<Model: ArrivalModel>") })
-        for model in models { #expect(specializations(detector).count { $0 == model } >= 3, "\(model)") }
     }
 
     @Test func `gives each compared baseline a place and a sweep of distinct values`() throws {
@@ -84,10 +71,4 @@ import Testing
         let names = quality.matches(of: /\| `([a-z-]+)` \| \d/).map { String($0.output.1) }
         #expect(names == DetectorRegistry.compared.map(\.name))
     }
-}
-
-private struct TypeNames: ModelVisitor {
-    typealias Outcome = String
-
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) -> String { "\(model)" }
 }

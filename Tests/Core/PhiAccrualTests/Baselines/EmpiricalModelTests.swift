@@ -68,14 +68,14 @@ import Testing
         var model = try model([("mistake-rate", "1"), ("alpha", "20ms"), ("beta", "0.5"), ("query-accuracy", "0")])
         observe(&model, [150, 50, 100])
         #expect(model.feedback == nil)
-        #expect(model.timeout(until: ()) == .milliseconds(140))
+        #expect(model.timeout(under: ()) == .milliseconds(140))
         observe(&model, [100])
         // One mistake in 400 ms is 2.5 per second.
         #expect(model.feedback == .raised)
-        #expect(model.timeout(until: ()) == .milliseconds(150))
+        #expect(model.timeout(under: ()) == .milliseconds(150))
         observe(&model, [149, 51, 100, 100])
         #expect(model.feedback == .satisfied)
-        #expect(model.timeout(until: ()) == .milliseconds(150))
+        #expect(model.timeout(under: ()) == .milliseconds(150))
     }
     @Test func `steers by query accuracy too`() throws {
         var model = try model([("mistake-rate", "100"), ("query-accuracy", "0.95"), ("alpha", "20ms")])
@@ -88,18 +88,18 @@ import Testing
         var model = try model([("detection-time", "125ms"), ("alpha", "30ms"), ("beta", "1"), ("mistake-rate", "0")])
         observe(&model, [100, 100, 100, 100])
         #expect(model.feedback == .lowered)
-        #expect(model.timeout(until: ()) == .milliseconds(110))
+        #expect(model.timeout(under: ()) == .milliseconds(110))
         observe(&model, [100, 100, 100, 100])
         #expect(model.feedback == .satisfied)
         var strict = try self.model([("detection-time", "1ms"), ("alpha", "30ms"), ("beta", "1")])
         observe(&strict, Array(repeating: 100, count: 12))
-        #expect(strict.timeout(until: ()) == .milliseconds(100))
+        #expect(strict.timeout(under: ()) == .milliseconds(100))
         #expect(strict.feedback == .lowered)
     }
     @Test func `reports that no margin can help, and keeps its margin`() throws {
         var model = try model([("detection-time", "50ms"), ("mistake-rate", "0")])
         observe(&model, [150, 150, 150, 150])
         #expect(model.feedback == .infeasible)
-        #expect(model.timeout(until: ()) == .milliseconds(140))
+        #expect(model.timeout(under: ()) == .milliseconds(140))
     }
 }

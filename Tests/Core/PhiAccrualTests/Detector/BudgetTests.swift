@@ -7,7 +7,7 @@ import Testing
     @Test func `that its limit makes infeasible is reported once`() throws {
         var random = SplitMix64(seed: 21)
         let budget = Policy.mistakes(MistakeBudget(.perHeartbeat(0.001)), within: .time(.milliseconds(1500)))
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(budget)], model: .init()))
+        var detector = Detector(.init(levels: [.suspect(budget)], model: .adaptive()))
         var events: [Event] = []
         var now = Instant(nanoseconds: 0)
         func notices() -> [Notice] {
@@ -42,7 +42,7 @@ import Testing
     private func notices(ofNodes nodes: Int, heartbeats: Int, tail: Double) -> [Notice] {
         var random = SplitMix64(seed: 22)
         let budget = Policy.mistakes(MistakeBudget(.every(86_400e9)), within: .time(.milliseconds(2500)))
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(budget)], model: .init()))
+        var detector = Detector(.init(levels: [.suspect(budget)], model: .adaptive()))
         var events: [Event] = []
         for node in 0..<nodes {
             // Nodes run one after another, so time advances for one at a time. They still learn together.
@@ -77,12 +77,12 @@ import Testing
     @Test func `is not reported again after a restart`() throws {
         let budget = Policy.mistakes(MistakeBudget(.perHeartbeat(0.001)), within: .time(.milliseconds(1500)))
         let identity = try NodeIdentity(group: "lab", name: "a")
-        func detector() -> Detector<AdaptiveModel> {
-            Detector(.init(levels: [.suspect(budget)], model: .init()))
+        func detector() -> Detector {
+            Detector(.init(levels: [.suspect(budget)], model: .adaptive()))
         }
         var (random, events, now) = (SplitMix64(seed: 23), [Event](), Int64(0))
         var before = detector()
-        func beat(_ detector: inout Detector<AdaptiveModel>, _ sequences: Range<UInt32>) -> Int {
+        func beat(_ detector: inout Detector, _ sequences: Range<UInt32>) -> Int {
             events = []
             for sequence in sequences {
                 now += .seconds(1) + Int64(random.exponential() * 3e8)

@@ -38,7 +38,7 @@ struct NaiveDetector {
 
     init(levels: [Level], window: Int, retention: Int64?) {
         (thresholds, self.window, self.retention) = (
-            levels.map { NormalModel.threshold(for: $0.policy) }, window, retention
+            levels.map { NormalModel.levelRule(for: $0.policy) }, window, retention
         )
     }
 
@@ -147,7 +147,7 @@ struct NaiveDetector {
         node.postponements += 1
         for (level, threshold) in thresholds.enumerated() where !node.suspectedAt.contains(level) {
             guard let deadline = deadline(of: node, level, threshold),
-                let timeout = node.model.timeout(until: threshold)
+                let timeout = node.model.timeout(under: threshold)
             else { continue }
             node.postponed[level] = max(deadline, now + interval + timeout)
         }
@@ -211,7 +211,7 @@ struct NaiveDetector {
             node.heard += 1
             // A level whose new deadline has already passed keeps its suspicion.
             node.suspectedAt = node.suspectedAt.filter {
-                node.model.timeout(until: thresholds[$0]).map { $0 < 0 } ?? false
+                node.model.timeout(under: thresholds[$0]).map { $0 < 0 } ?? false
             }
         }
     }
@@ -219,7 +219,7 @@ struct NaiveDetector {
     private static func deadline(of node: Node, _ level: Int, _ threshold: Double) -> Int64? {
         guard let arrival = node.arrival, !node.hasLeft else { return nil }
         // Without an interval: five minutes, and twice as long at each later level.
-        let timeout = node.model.timeout(until: threshold) ?? .seconds(300) << Int64(level)
+        let timeout = node.model.timeout(under: threshold) ?? .seconds(300) << Int64(level)
         return max(arrival + max(0, timeout), node.postponed[level] ?? .min)
     }
     /// Retention begins with the suspicion at the last level, or with the last heartbeat of a node that left or has no

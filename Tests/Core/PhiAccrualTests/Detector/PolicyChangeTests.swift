@@ -117,9 +117,9 @@ import Testing
         #expect(watch.deadline("a") == fresh + end - start)
     }
     @Test func `of a budget starts from what was learned`() throws {
-        func detector(_ policy: Policy) throws -> Detector<AdaptiveModel> {
+        func detector(_ policy: Policy) throws -> Detector {
             var (detector, events) = (
-                Detector<AdaptiveModel>(.init(levels: [.suspect(policy)], model: .init())), [Event]()
+                Detector(.init(levels: [.suspect(policy)], model: .adaptive())), [Event]()
             )
             detector.announce(
                 try NodeIdentity(group: "g", name: "a"), key: .named("a"), at: Instant(nanoseconds: 0), into: &events)

@@ -87,7 +87,7 @@ import Testing
         let carriers = Array(writer.bytes.suffix(6))
         let number = (0..<4).map { UInt8(truncatingIfNeeded: count >> (8 * $0)) }
         var reader = BinaryReader(Array(writer.bytes.dropLast(12 + carriers.count)) + number + rest + carriers)
-        do throws(CorruptData) { _ = try Detector<NormalModel>(model: .init(), from: &reader) } catch {
+        do throws(CorruptData) { _ = try Detector(model: .normal(), from: &reader) } catch {
             return error.reason
         }
         return nil
@@ -97,7 +97,7 @@ import Testing
         writer.write("normal/9 node/9")
         let error = #expect(throws: CorruptData.self) {
             var reader = BinaryReader(writer.bytes)
-            _ = try Detector<NormalModel>(model: .init(), from: &reader)
+            _ = try Detector(model: .normal(), from: &reader)
         }
         let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/15"
         #expect(error?.reason == "it has version normal/9 node/9, but this program reads \(readable)")

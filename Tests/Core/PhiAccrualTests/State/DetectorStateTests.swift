@@ -4,23 +4,23 @@ import PhiTestSupport
 import Testing
 
 @Suite struct `A detector read from its stored state` {
-    private func life(_ seed: UInt64, _ model: NormalModel.Parameters = .init(window: 20)) -> Detector<NormalModel> {
-        var configuration = Detector<NormalModel>.Configuration(
-            levels: .three, model: model, retention: .seconds(300), seed: seed)
+    private func life(_ seed: UInt64, _ model: NormalModel.Parameters = .init(window: 20)) -> Detector {
+        var configuration = Detector.Configuration(
+            levels: .three, model: DetectorSpec(model), retention: .seconds(300), seed: seed)
         configuration.rules.all.recovery = RecoveryRule(
             minConsecutive: 2, flaps: 3, within: .seconds(300), quietPeriod: .seconds(2))
         configuration.rules.all.hold = HoldRule(minExcess: 2, maxDuration: .seconds(20))
         return Detector(configuration)
     }
-    private func copy<Model>(_ detector: Detector<Model>, _ model: Model.Parameters) throws -> Detector<Model> {
+    private func copy(_ detector: Detector) throws -> Detector {
         var writer = BinaryWriter()
         detector.write(to: &writer)
         var reader = BinaryReader(writer.bytes)
-        let copy = try Detector<Model>(model: model, from: &reader)
+        let copy = try Detector(model: detector.model, from: &reader)
         #expect(reader.isAtEnd)
         return copy
     }
-    private func apply<Model>(_ detector: inout Detector<Model>, _ step: RandomLife.Step) -> [Event] {
+    private func apply(_ detector: inout Detector, _ step: RandomLife.Step) -> [Event] {
         var events: [Event] = []
         let now = Instant(nanoseconds: step.now)
         detector.advanceIdeally(before: now, into: &events)
@@ -37,11 +37,11 @@ import Testing
 
     @Test(arguments: 0..<8 as Range<UInt64>) func `decides like the original from then on`(seed: UInt64) throws {
         var detector = life(seed)
-        var other: Detector<NormalModel>?
+        var other: Detector?
         var emitted = 0
         for (number, step) in RandomLife(seed: seed, nodes: 12, steps: 4000).enumerated() {
             // Reads a new copy from time to time, so that unusual moments are covered.
-            if number % 97 == 50 { other = try copy(other ?? detector, .init(window: 20)) }
+            if number % 97 == 50 { other = try copy(other ?? detector) }
             let events = apply(&detector, step)
             if var present = other {
                 #expect(apply(&present, step) == events)
@@ -52,14 +52,14 @@ import Testing
         #expect(emitted > 300)
     }
     @Test func `decides like the original with the default model`() throws {
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: Level.standard(for: .adaptive(.init())), model: .init(), seed: 5)
+        var configuration = Detector.Configuration(
+            levels: Level.standard(for: .adaptive(.init())), model: .adaptive(), seed: 5)
         configuration.rules.all.hold = HoldRule()
         var (detector, other) = (Detector(configuration), Detector(configuration))
         var emitted = 0
         for (number, step) in RandomLife(seed: 9, nodes: 12, steps: 4000).enumerated() {
             let events = apply(&detector, step)
-            if number % 97 == 0 { other = try copy(detector, .init()) } else { #expect(apply(&other, step) == events) }
+            if number % 97 == 0 { other = try copy(detector) } else { #expect(apply(&other, step) == events) }
             emitted += events.count
         }
         #expect(emitted > 100)
@@ -86,7 +86,7 @@ import Testing
                 if count == 8, random.chance(0.5) { bytes[first + 7] = random.chance(0.5) ? 0x7F : 0x80 }
             }
             var reader = BinaryReader(bytes)
-            guard var read = try? Detector<NormalModel>(model: .init(window: 20), from: &reader) else {
+            guard var read = try? Detector(model: .normal(window: 20), from: &reader) else {
                 errors += 1
                 continue
             }
@@ -100,7 +100,7 @@ import Testing
         var writer = BinaryWriter()
         life(1).write(to: &writer)
         var reader = BinaryReader(writer.bytes)
-        #expect(throws: CorruptData.self) { try Detector<FixedModel>(model: .init(), from: &reader) }
+        #expect(throws: CorruptData.self) { try Detector(model: .fixed(), from: &reader) }
     }
 }
 
@@ -321,7 +321,7 @@ import Testing
     }
     @Test func `benefits from the restored state of its group`() throws {
         var events: [Event] = []
-        var before = Detector<AdaptiveModel>(.init(levels: [.suspect(.price(100))], model: .init()))
+        var before = Detector(.init(levels: [.suspect(.price(100))], model: .adaptive()))
         let a = try NodeIdentity(group: "g", name: "a")
         before.announce(a, key: .named("a"), at: Instant(nanoseconds: 0), into: &events)
         for number in 0..<500 as Range<Int64> {
@@ -329,7 +329,7 @@ import Testing
                 Heartbeat(key: .named("a"), sequence: UInt32(number), announcedInterval: .seconds(1)),
                 at: Instant(nanoseconds: .seconds(number) + number % 5 * .milliseconds(2)), into: &events)
         }
-        func newNodeTimeout(_ detector: Detector<AdaptiveModel>) throws -> Int64 {
+        func newNodeTimeout(_ detector: Detector) throws -> Int64 {
             var detector = detector
             detector.announce(
                 try NodeIdentity(group: "g", name: "b"), key: .named("b"), at: Instant(nanoseconds: 0), into: &events)
@@ -340,7 +340,7 @@ import Testing
             }
             return try #require(detector.status(of: .named("b"), at: Instant(nanoseconds: 0))?.levels[0].timeout)
         }
-        let fresh = Detector<AdaptiveModel>(.init(levels: [.suspect(.price(100))], model: .init()))
+        let fresh = Detector(.init(levels: [.suspect(.price(100))], model: .adaptive()))
         var after = fresh
         for persisted in before.persistedGroups { try after.restore(group: persisted.group, bytes: persisted.bytes) }
         #expect(try newNodeTimeout(after) == newNodeTimeout(before))

@@ -21,7 +21,7 @@ import Testing
         let stored = try #require(levels[0].timeout)
 
         model.announce(.seconds(try #require(Int64(cells[1]))))
-        let rules = AdaptiveModel.thresholds(for: Level.standard.map(\.policy))
+        let rules = AdaptiveModel.levelRules(for: Level.standard.map(\.policy))
         var states = levels.mutableSpan
         var group = GroupLateness()
         model.updateLevels(rules.span, &states, after: nil, timestampUncertainty: 0, in: &group)

@@ -76,8 +76,8 @@ import Testing
         let specs = Set(entries.map { String($0.name.prefix { $0 != ":" }) })
         try #require(specs.count == 10 && entries.count == 4 * specs.count)
         for spec in specs.sorted() {
-            var reading = ReleasedDetector(spec: spec, layout: layout, released: released, present: present)
-            try DetectorSpec(parsing: spec).open(&reading)
+            let reading = ReleasedDetector(spec: spec, layout: layout, released: released, present: present)
+            try reading.run(DetectorSpec(parsing: spec))
         }
     }
 }
@@ -104,39 +104,37 @@ private func presentEntries(of file: String, layout: UInt32) throws -> [String: 
 }
 
 /// Reads the four entries of one detector.
-private struct ReleasedDetector: ModelVisitor {
-    typealias Outcome = Void
-
+private struct ReleasedDetector {
     let spec: String
     let layout: UInt32
     let released, present: [String: [UInt8]]
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+    func run(_ model: DetectorSpec) throws {
         func entry(_ name: String) throws -> [UInt8] { try #require(released["\(spec): \(name)"]) }
         let version = String(decoding: try entry("version"), as: UTF8.self)
-        #expect(Model.layout(of: version) == layout, "\(spec)")
+        #expect(model.layout(of: version) == layout, "\(spec)")
 
         var checkpoint = BinaryReader(try entry("checkpoint"))
-        let whole = try Detector<Model>(model: parameters, from: &checkpoint)
+        let whole = try Detector(model: model, from: &checkpoint)
         #expect(checkpoint.isAtEnd, "\(spec)")
-        if Model.self == AdaptiveModel.self {
+        if model.isAdaptive {
             // Earlier layouts have another model, which is converted. All else must agree.
             var reader = BinaryReader(try #require(present["\(spec): checkpoint"]))
-            let today = try Detector<Model>(model: parameters, from: &reader)
+            let today = try Detector(model: model, from: &reader)
             #expect(whole.nodes.slots == today.nodes.slots)
             for slot in whole.nodes.slots {
-                let converted = try #require(whole.nodes.models[slot] as? AdaptiveModel)
-                let learned = try #require(today.nodes.models[slot] as? AdaptiveModel)
+                let converted = try #require(whole.nodes.adaptiveNode(slot)?.model)
+                let learned = try #require(today.nodes.adaptiveNode(slot)?.model)
                 #expect(converted.samples == learned.samples)
                 #expect(converted.pace.interval.isWithin(factor: 1.1, of: learned.pace.interval))
                 #expect(converted.contract.announced.isWithin(factor: 1.01, of: learned.contract.announced))
             }
-            #expect(withoutLearning(whole) == withoutLearning(today))
+            #expect(try withoutLearning(whole) == withoutLearning(today))
         } else {
             #expect(written { whole.write(to: &$0) } == present["\(spec): checkpoint"], "\(spec)")
         }
 
-        var restored = Detector<Model>(whole.configuration)
+        var restored = Detector(whole.configuration)
         var groups = BinaryReader(try entry("persisted groups"))
         for (name, _) in whole.persistedGroups {
             try restored.restore(group: name, bytes: Array(try groups.bytes()), version: version)
@@ -161,26 +159,26 @@ private struct ReleasedDetector: ModelVisitor {
         #expect(found == expected, "\(spec)")
     }
 
-    private func withoutLearning<Model: ArrivalModel>(_ detector: Detector<Model>) -> [UInt8] {
+    private func withoutLearning(_ detector: Detector) throws -> [UInt8] {
         var detector = detector
-        let parameters = detector.configuration.model
+        let initialGroup = written { $0.write(AdaptiveModel.makeGroupState()) }
         for slot in detector.nodes.slots { detector.nodes.forgetModel(slot) }
         for name in detector.nodes.groups.names {
-            _ = detector.nodes.restore(Model.makeGroupState(parameters), ofGroupNamed: name)
+            var reader = BinaryReader(initialGroup)
+            _ = try detector.nodes.readGroup(named: name, from: &reader)
         }
         return written { detector.write(to: &$0) }
     }
 
     /// What a restart keeps of the persisted node.
-    private func learned<Model: ArrivalModel>(by detector: Detector<Model>) throws -> [UInt8] {
+    private func learned(by detector: Detector) throws -> [UInt8] {
         let found = detector.nodes.slot(of: .named("a"))
         let slot = try #require(found)
         return written { writer in
             writer.write(detector.nodes[slot].sequence)
             writer.write(detector.nodes[slot].announcedInterval)
             writer.write(detector.nodes.coldStates[slot].life)
-            detector.nodes.models[slot].write(to: &writer)
-            for level in 0..<detector.levels.count { writer.write(detector.nodes[slot, level]) }
+            detector.nodes.models.write(at: detector.nodes.place(of: slot), to: &writer)
         }
     }
 }

@@ -162,8 +162,8 @@ import Testing
             "self-tuning,slot=2,window=3",
         ]
         for spec in specs {
-            var life = GoldenLife()
-            let stored = try DetectorSpec(parsing: spec).open(&life)
+            let life = GoldenLife()
+            let stored = try life.run(DetectorSpec(parsing: spec))
             golden.add("\(spec): version", stored.version)
             golden.add("\(spec): persisted node", stored.node)
             golden.add("\(spec): persisted groups", stored.groups)
@@ -202,21 +202,19 @@ import Testing
 }
 
 /// A detector with the given model, after a short life that uses most fields of a checkpoint.
-private struct GoldenLife: ModelVisitor {
-    typealias Outcome = Stored
-
+private struct GoldenLife {
     struct Stored {
         var version: String
         var node, groups, checkpoint: [UInt8]
     }
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Stored {
+    func run(_ model: DetectorSpec) throws -> Stored {
         let levels = [Level.suspect(.phi(8)), try Level(name: "evict", policy: .phi(16))]
-        var configuration = Detector<Model>.Configuration(
-            levels: levels, model: parameters, retention: .hours(1), capacity: 100, seed: 5)
+        var configuration = Detector.Configuration(
+            levels: levels, model: model, retention: .hours(1), capacity: 100, seed: 5)
         configuration.rules.all.hold = HoldRule()
         configuration.rules.all.recovery = RecoveryRule(minConsecutive: 2, flaps: 3)
-        var detector = Detector<Model>(configuration)
+        var detector = Detector(configuration)
         var events: [Event] = []
         func instant(_ time: Int64) -> Instant { Instant(nanoseconds: time) }
         for (number, name) in ["a", "b", "gone", "unnamed"].enumerated() {
@@ -237,7 +235,7 @@ private struct GoldenLife: ModelVisitor {
         for group in detector.persistedGroups { groups.write(bytes: group.bytes) }
         detector.write(to: &checkpoint)
         return Stored(
-            version: Model.persistedVersion, node: node.bytes, groups: groups.bytes,
+            version: model.persistedVersion, node: node.bytes, groups: groups.bytes,
             checkpoint: checkpoint.bytes)
     }
 }

@@ -1,7 +1,8 @@
-import PhiAccrual
 import PhiBinaryCoding
 import PhiTestSupport
 import Testing
+
+@testable import PhiAccrual
 
 @Suite struct `A stored model` {
     /// Specs of each kind, with default and with other parameters.
@@ -11,26 +12,25 @@ import Testing
 
     @Test(arguments: specimens, seeds(6, quickly: 2))
     func `continues exactly like the original`(text: String, seed: UInt64) throws {
-        var interruption = Interruption(seed: seed)
-        try DetectorSpec(parsing: text).open(&interruption)
+        let interruption = Interruption(seed: seed)
+        try interruption.run(DetectorSpec(parsing: text).parameters)
     }
 
     @Test(arguments: specimens, seeds(3, quickly: 1))
     func `that was damaged is refused or keeps working`(text: String, seed: UInt64) throws {
-        var damage = Damage(seed: seed)
-        try DetectorSpec(parsing: text).open(&damage)
+        let damage = Damage(seed: seed)
+        try damage.run(DetectorSpec(parsing: text).parameters)
     }
 
     @Test(arguments: specimens) func `that was truncated is refused`(text: String) throws {
-        var cut = Cut()
-        try DetectorSpec(parsing: text).open(&cut)
+        let cut = Cut()
+        try cut.run(DetectorSpec(parsing: text).parameters)
     }
 
     @Test func `has a layout version that begins with its name`() throws {
-        var names = Names()
-        for text in Self.specimens { try DetectorSpec(parsing: text).open(&names) }
-        #expect(names.versions.count == 10)
-        #expect(names.versions.allSatisfy { $0.key == $0.value.split(separator: "/").first ?? "" })
+        let specs = try Self.specimens.map(DetectorSpec.init(parsing:))
+        #expect(Set(specs.map(\.persistedVersion)).count == 10)
+        for spec in specs { #expect(spec.persistedVersion.hasPrefix(type(of: spec.parameters).detectorName + "/")) }
     }
 
     @Test func `with a short window refuses the bytes of a longer one`() throws {
@@ -47,19 +47,19 @@ private struct StoredNodes<Model: ArrivalModel> {
     private var models: [Model]
     private var group: Model.GroupState
     private var levelStates: [[Model.LevelState]]
-    private let thresholds = Self.supportedThresholds
-    private static var supportedThresholds: [Model.Threshold] {
+    private let rules = Self.supportedRules
+    private static var supportedRules: [Model.LevelRule] {
         let policies: [Policy] = [
             .phi(8), .phi(0.5), .price(100), .mistakes(MistakeBudget(.perHeartbeat(0.001))),
             .mistakes(MistakeBudget(.every(1e13)), within: .time(.milliseconds(150))),
         ]
-        return policies.filter { Model.refusal(of: $0) == nil }.map(Model.threshold(for:))
+        return policies.filter { Model.refusal(of: $0) == nil }.map(Model.levelRule(for:))
     }
 
     init(_ parameters: Model.Parameters) {
         models = [Model(parameters), Model(parameters)]
         group = Model.makeGroupState(parameters)
-        levelStates = models.map { _ in Self.supportedThresholds.map(Model.levelState(of:)) }
+        levelStates = models.map { _ in Self.supportedRules.map(Model.levelState(of:)) }
     }
 
     init(_ parameters: Model.Parameters, reading bytes: [UInt8]) throws(CorruptData) {
@@ -69,7 +69,7 @@ private struct StoredNodes<Model: ArrivalModel> {
         levelStates = []
         for _ in 0..<2 {
             var levels: [Model.LevelState] = []
-            for _ in thresholds { levels.append(try reader.state()) }
+            for _ in rules { levels.append(try reader.state()) }
             levelStates.append(levels)
         }
         guard reader.isAtEnd else { throw CorruptData("there is more than was written") }
@@ -97,9 +97,9 @@ private struct StoredNodes<Model: ArrivalModel> {
     private mutating func updateLevels(_ node: Int, after arrival: Arrival?) {
         var levels = levelStates[node]
         var span = levels.mutableSpan
-        let thresholds = self.thresholds
+        let rules = self.rules
         models[node].updateLevels(
-            thresholds.span, &span, after: arrival, timestampUncertainty: 1000,
+            rules.span, &span, after: arrival, timestampUncertainty: 1000,
             in: &group)
         levelStates[node] = levels
     }
@@ -116,11 +116,10 @@ private struct StoredNodes<Model: ArrivalModel> {
             for silence in [0, 1, 1_000_000, 123_456_789, Int64.seconds(3), .days(1), .max] {
                 answers.append(.phi(model.phi(after: silence)?.bitPattern))
             }
-            for (level, threshold) in thresholds.enumerated() {
-                answers.append(.time(model.timeout(until: threshold, in: levelStates[node][level])))
-                let levelState = levelStates[node][level]
-                answers.append(
-                    .shortfall(model.shortfall(of: threshold, in: levelState, within: nil)))
+            for (level, rule) in rules.enumerated() {
+                answers.append(.time(model.timeout(under: rule, in: levelStates[node][level])))
+                let adaptive = model.adaptiveNode(rules: rules, levels: levelStates[node])
+                answers.append(.shortfall(adaptive?.shortfall(atLevel: level)))
             }
         }
         var groupWriter = BinaryWriter()
@@ -163,12 +162,11 @@ private struct NodeLives: Sequence, IteratorProtocol {
 }
 
 /// Stores nodes at some point in their lives, then compares the copy with the original at every step.
-private struct Interruption: ModelVisitor {
-    typealias Outcome = Void
-
+private struct Interruption {
     var seed: UInt64
 
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+    func run<Parameters: DetectorParameters>(_ parameters: Parameters) throws {
+        typealias Model = Parameters.Model
         var lives = NodeLives(seed: seed)
         var original = StoredNodes<Model>(parameters)
         for _ in 0..<[0, 1, 30, 200, 700, 1500][Int(seed)] {
@@ -187,12 +185,11 @@ private struct Interruption: ModelVisitor {
 }
 
 /// Changes some bytes of stored nodes.
-private struct Damage: ModelVisitor {
-    typealias Outcome = Void
-
+private struct Damage {
     var seed: UInt64
 
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+    func run<Parameters: DetectorParameters>(_ parameters: Parameters) throws {
+        typealias Model = Parameters.Model
         var random = SplitMix64(seed: seed)
         var nodes = StoredNodes<Model>(parameters)
         for input in NodeLives(seed: seed).prefix([3, 60, 400][Int(seed)]) { nodes.apply(input) }
@@ -219,10 +216,9 @@ private struct Damage: ModelVisitor {
 }
 
 /// Truncates stored nodes at every byte, and appends one byte.
-private struct Cut: ModelVisitor {
-    typealias Outcome = Void
-
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+private struct Cut {
+    func run<Parameters: DetectorParameters>(_ parameters: Parameters) throws {
+        typealias Model = Parameters.Model
         var nodes = StoredNodes<Model>(parameters)
         for input in NodeLives(seed: 1).prefix(20) { nodes.apply(input) }
         let bytes = nodes.bytes
@@ -232,17 +228,5 @@ private struct Cut: ModelVisitor {
             }
         }
         #expect(throws: CorruptData.self) { try StoredNodes<Model>(parameters, reading: bytes + [0]) }
-    }
-}
-
-/// Collects the layout version of each model, by the model's name.
-private struct Names: ModelVisitor {
-    typealias Outcome = Void
-
-    var versions: [String: String] = [:]
-
-    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-        let name = (parameters as? any DetectorParameters).map { type(of: $0).detectorName } ?? "adaptive"
-        versions[name] = Model.stateVersion
     }
 }

@@ -4,18 +4,16 @@ import Testing
 
 /// The detector was killed before it had saved the node's statistics, or it now has another model.
 @Suite struct `A node that is restored from its verdict alone` {
-    private struct Timeouts: ModelVisitor {
-        typealias Outcome = [Int64?]
-
+    private struct Timeouts {
         let announced: Int64
         let configured: Int64?
 
         /// The timeouts after one heartbeat: of a new node, and of a restored one.
-        func visit<Model: ArrivalModel>(_: Model.Type, _ parameters: Model.Parameters) throws -> [Int64?] {
+        func run(_ model: DetectorSpec) throws -> [Int64?] {
             let node = try NodeIdentity(group: "lab", name: "a")
             let start = Instant(nanoseconds: 0)
             let now = Instant(nanoseconds: .seconds(1))
-            var configuration = Detector<Model>.Configuration(levels: [.suspect()], model: parameters)
+            var configuration = Detector.Configuration(levels: [.suspect()], model: model)
             configuration.rules.all.interval = configured
             return [false, true].map { isRestored in
                 var detector = Detector(configuration)
@@ -37,8 +35,8 @@ import Testing
     func `has the timeout of a new node once it is heard`(model: String, interval: Int64) throws {
         let spec = try #require(DetectorRegistry.all.first { $0.name == model }).spec
         for (announced, configured) in [(interval, nil), (0, interval), (0, nil)] as [(Int64, Int64?)] {
-            var visitor = Timeouts(announced: announced, configured: configured)
-            let timeouts = try spec.open(&visitor)
+            let nodes = Timeouts(announced: announced, configured: configured)
+            let timeouts = try nodes.run(spec)
             #expect(timeouts[1] == timeouts[0], "announced \(announced), configured \(configured ?? 0)")
         }
     }

@@ -42,7 +42,7 @@ import Testing
         let (model, _) = model(seed: seed)
         let expected = try #require(model.expectedGap)
         for threshold in [0.5, 1, 3, 8, 16, 100, 1e4, 1e6] {
-            let timeout = try #require(model.timeout(until: NormalModel.threshold(for: .phi(threshold))))
+            let timeout = try #require(model.timeout(under: NormalModel.levelRule(for: .phi(threshold))))
             guard timeout < .max / 2 else { continue }
             let atTimeout = try #require(model.phi(after: timeout))
             #expect(atTimeout >= threshold * (1 - 1e-12))
@@ -59,7 +59,7 @@ import Testing
     @Test(arguments: 0..<50 as Range<UInt64>) func `needs a longer timeout for a higher φ`(seed: UInt64) {
         let (model, _) = model(seed: seed)
         let timeouts = [0.01, 0.1, 0.5, 1, 2, 4, 8, 16, 64].map {
-            model.timeout(until: NormalModel.threshold(for: .phi($0))) ?? .min
+            model.timeout(under: NormalModel.levelRule(for: .phi($0))) ?? .min
         }
         #expect(zip(timeouts, timeouts.dropFirst()).allSatisfy { $0 <= $1 })
         #expect((timeouts.first ?? 0) < (timeouts.last ?? 0))
@@ -72,13 +72,13 @@ import Testing
         #expect(abs(try #require(model.phi(after: .milliseconds(100))) - 0.30102999566398120) < 1e-12)
         #expect(abs(try #require(model.phi(after: 161_804_646)) - 3) < 1e-6)  // 3.0902323 σ
         // 5.6120012441748 σ, rounded up.
-        #expect(model.timeout(until: NormalModel.threshold(for: .phi(8))) == 212_240_025)
+        #expect(model.timeout(under: NormalModel.levelRule(for: .phi(8))) == 212_240_025)
     }
 }
 
 @Suite struct `A normal model` {
     private func timeout(_ model: NormalModel, phi: Double = 8) -> Int64? {
-        model.timeout(until: NormalModel.threshold(for: .phi(phi)))
+        model.timeout(under: NormalModel.levelRule(for: .phi(phi)))
     }
     @Test func `has no φ and no timeout before it knows an interval`() {
         var model = NormalModel(.init())

@@ -2,6 +2,7 @@ import Foundation
 import PhiAccrual
 import PhiBinaryCoding
 import PhiRecordings
+import PhiTestSupport
 import Testing
 
 extension SystemTests {
@@ -29,7 +30,7 @@ extension SystemTests {
             for ticks in [0..<500, 36_000..<36_500] {
                 func instant(_ tick: Int) -> Instant { Instant(nanoseconds: Int64(tick) * 100_000_000) }
                 var state = BinaryWriter()
-                Detector<NormalModel>(.init(levels: [.suspect(.phi(5))], model: .init())).write(to: &state)
+                Detector(.init(levels: [.suspect(.phi(5))], model: .normal())).write(to: &state)
                 let start = instant(ticks.lowerBound)
                 let header = RecordingHeader(
                     createdAt: start.nanoseconds, start: start, wallOffset: 0, program: "test", detector: "normal")

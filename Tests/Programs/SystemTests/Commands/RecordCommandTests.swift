@@ -2,6 +2,7 @@ import Foundation
 import PhiAccrual
 import PhiBinaryCoding
 import PhiRecordings
+import PhiTestSupport
 import Testing
 
 extension SystemTests {
@@ -9,7 +10,7 @@ extension SystemTests {
         /// Records two nodes with 50 heartbeats each, 100 ms apart, and then silence.
         private func record(in folder: String) throws {
             let levels = Level.standard(for: DetectorSpec(NormalModel.Parameters()))
-            let detector = Detector<NormalModel>(.init(levels: levels, model: .init()))
+            let detector = Detector(.init(levels: levels, model: .normal()))
             var state = BinaryWriter()
             detector.write(to: &state)
             let nodes = try ["a", "b"].enumerated().map { number, name in

@@ -19,7 +19,7 @@ final class Installation {
     let server = EtcdServer(minLease: .seconds(2))
     /// One for each detector, or the subscriber.
     let senders: [AlertSender]
-    private let configuration: Detector<AdaptiveModel>.Configuration
+    private let configuration: Detector.Configuration
     /// Nil while a detector is stopped.
     private var runs: [DetectorRun?]
     private var members: [ClusteredDetector?]
@@ -34,13 +34,13 @@ final class Installation {
 
     init(
         _ layout: Layout, holds: Bool, settings: IncidentSettings, receivers: [Receiver],
-        configure: (inout Detector<AdaptiveModel>.Configuration) -> Void = { _ in }
+        configure: (inout Detector.Configuration) -> Void = { _ in }
     ) throws {
         let levels = try Self.levels.map {
             try Level(name: $0, policy: Policy(parsing: "timeout=\(Self.timeoutIntervals[$0] ?? 0).2x"))
         }
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: levels, model: .init(), retention: Int64(Self.retention) * 1_000_000_000, seed: 1)
+        var configuration = Detector.Configuration(
+            levels: levels, model: .adaptive(), retention: Int64(Self.retention) * 1_000_000_000, seed: 1)
         configuration.rules.all.hold = holds ? HoldRule() : nil
         configuration.wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
         configure(&configuration)

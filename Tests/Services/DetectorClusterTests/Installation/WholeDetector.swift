@@ -49,7 +49,7 @@ final class WholeDetector {
         let levels = try zip(Self.levels, ["timeout=4s", "timeout=1h"]).map {
             try Level(name: $0, policy: Policy(parsing: $1))
         }
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: levels, model: .init(), seed: 1)
+        var configuration = Detector.Configuration(levels: levels, model: .adaptive(), seed: 1)
         configuration.wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
         configuration.rules.all.hold = hold
         configuration.policies = folder.policies ?? configuration.policies

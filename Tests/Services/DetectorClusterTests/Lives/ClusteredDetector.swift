@@ -76,12 +76,12 @@ final class ClusteredDetector {
     init(
         _ name: String, replicas: Int, state: State, server: EtcdServer, clockError: Duration = .zero,
         address: String = "",
-        configuration: Detector<AdaptiveModel>.Configuration? = nil
+        configuration: Detector.Configuration? = nil
     ) throws {
         let levels = try [("suspect", 3), ("evict", 6)].map {
             try Level(name: $0, policy: Policy(parsing: "mistakes=1/1d,after=\($1)s,within=\($1 * 1000 + 500)ms"))
         }
-        var configuration = configuration ?? .init(levels: levels, model: .init(), seed: 1)
+        var configuration = configuration ?? .init(levels: levels, model: .adaptive(), seed: 1)
         configuration.wallOffset = Self.wallOffset + clockError.nanoseconds
         self.server = server
         self.clockError = clockError

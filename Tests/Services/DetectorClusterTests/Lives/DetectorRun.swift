@@ -17,7 +17,7 @@ final class DetectorRun {
 
     static let joinWithin = Duration.seconds(60)
 
-    var fleet: WatchedFleet<AdaptiveModel>
+    var fleet: WatchedFleet
     /// The last transition of each node at each level.
     private(set) var published: [NodeIdentity: [TransitionMessage?]]
     /// The groups whose suspicions are held; nil stands for all groups.
@@ -25,9 +25,9 @@ final class DetectorRun {
     private var plan: [Int64: StoredSelectionPause]
     private var restored: DetectorEvents?
 
-    var detector: Detector<AdaptiveModel> { fleet.detector }
+    var detector: Detector { fleet.detector }
 
-    init(_ configuration: Detector<AdaptiveModel>.Configuration, state: State, at now: Instant) {
+    init(_ configuration: Detector.Configuration, state: State, at now: Instant) {
         var detector = Detector(configuration)
         var events: [Event] = []
         let learned = Dictionary(uniqueKeysWithValues: state.nodes.map { ($0.identity, $0) })
@@ -83,7 +83,7 @@ final class DetectorRun {
 
     func receive(_ ping: Ping, at now: Instant) { _ = Self.admit(PendingPing(ping), to: &fleet, at: now) }
 
-    static func admit(_ pending: PendingPing, to fleet: inout WatchedFleet<AdaptiveModel>, at now: Instant)
+    static func admit(_ pending: PendingPing, to fleet: inout WatchedFleet, at now: Instant)
         -> PingOutcome
     {
         let ping = pending.ping

@@ -9,7 +9,7 @@ import Testing
 
 private let now = Instant.seconds(1)
 
-private func makeFleet() -> WatchedFleet<NormalModel> {
+private func makeFleet() -> WatchedFleet {
     WatchedFleet(
         Watch().detector, labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0,
         at: now)

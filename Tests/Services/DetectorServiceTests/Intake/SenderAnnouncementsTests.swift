@@ -56,7 +56,7 @@ private final class SharedNode {
     private let identity: NodeIdentity
     private var announced = SenderAnnouncements()
     private var fleet = WatchedFleet(
-        Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), retention: .seconds(3600))),
+        Detector(.init(levels: Level.standard, model: .adaptive(), retention: .seconds(3600))),
         labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0,
         at: Instant(nanoseconds: 0))
 

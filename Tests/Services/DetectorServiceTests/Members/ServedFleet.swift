@@ -9,7 +9,7 @@ import Testing
 
 /// The parts of a service between a heartbeat and the answer to `members`, without threads and sockets.
 final class ServedFleet {
-    private var fleet: WatchedFleet<AdaptiveModel>
+    private var fleet: WatchedFleet
     private var lanes = EventLanes()
     private var log: EventLog
     private var requests = MemberRequests(levels: Level.standard.map(\.name))
@@ -18,15 +18,15 @@ final class ServedFleet {
     private let capacity: Int
 
     convenience init(epoch: UInt64, capacity: Int, at now: Instant) {
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: Level.standard, model: .init(), retention: .seconds(20))
+        var configuration = Detector.Configuration(
+            levels: Level.standard, model: .adaptive(), retention: .seconds(20))
         configuration.rules.all.hold = HoldRule()
         var stored = StoreContents()
         stored.epoch = epoch
         self.init(Detector(configuration), stored, capacity: capacity, at: now)
     }
 
-    private init(_ detector: Detector<AdaptiveModel>, _ stored: StoreContents, capacity: Int, at now: Instant) {
+    private init(_ detector: Detector, _ stored: StoreContents, capacity: Int, at now: Instant) {
         self.stored = stored
         self.capacity = capacity
         log = EventLog(stored, levels: Level.standard.map(\.name), capacity: capacity)

@@ -19,7 +19,7 @@ struct PersistedFleet {
     static let step = Duration.milliseconds(250)
 
     var nodes: [Node]
-    var detector: Detector<AdaptiveModel>
+    var detector: Detector
     private(set) var now = Instant(nanoseconds: 0)
     private(set) var writes = 0
     /// The nodes that were ever suspected.
@@ -32,7 +32,7 @@ struct PersistedFleet {
         nodes = try intervals.enumerated().map {
             Node(identity: try NodeIdentity(group: "g\($0)", name: "n"), interval: .seconds($1))
         }
-        detector = Detector(.init(levels: Level.standard, model: .init(), seed: 1))
+        detector = Detector(.init(levels: Level.standard, model: .adaptive(), seed: 1))
         schedule = LearnedStateSchedule(unpersisted: [], firstSlot: 0, at: now)
     }
 

@@ -13,21 +13,21 @@ struct ProbedService: ~Copyable {
     /// The verdicts of the first level, and the incidents that have opened or changed, since they were last dequeued.
     private var verdicts: [Verdict] = []
     private var changes: [IncidentChange] = []
-    private var fleet: WatchedFleet<AdaptiveModel>
+    private var fleet: WatchedFleet
     private var log: EventLog
 
     private static let levels = Level.standard.map(\.name)
 
     init(_ settings: IncidentSettings, rules: RuleTable? = nil, at now: Instant) {
         log = EventLog(StoreContents(), levels: Self.levels, capacity: 1000)
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: Level.standard, model: .init())
+        var configuration = Detector.Configuration(levels: Level.standard, model: .adaptive())
         if let rules { configuration.rules = rules }
         fleet = Self.fleet(Detector(configuration), at: now)
         tracker = IncidentTracker(settings)
         tracker.apply(.snapshot(VerdictSnapshot(of: log, firstLevel: Self.levels[0])), at: now)
     }
 
-    private static func fleet(_ detector: Detector<AdaptiveModel>, at now: Instant) -> WatchedFleet<AdaptiveModel> {
+    private static func fleet(_ detector: Detector, at now: Instant) -> WatchedFleet {
         WatchedFleet(
             detector, labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0, at: now)
     }

@@ -19,9 +19,19 @@ struct BenchmarkedDetector: CustomStringConvertible {
 
     func start(_ task: Task) throws -> any Workload {
         let isStandard = policy == Self.standard.policy
-        var start = Start(
-            task: task, levels: isStandard ? Level.standard : [.suspect(try Policy(parsing: policy ?? "phi=8"))])
-        return try DetectorSpec(parsing: detector).open(&start)
+        let levels = isStandard ? Level.standard : [.suspect(try Policy(parsing: policy ?? "phi=8"))]
+        let model = try DetectorSpec(parsing: detector)
+        switch task {
+        case .watching(let nodes, let warmUp):
+            return try WatchedStream(nodes: nodes, levels: levels, model: model, warmUp: warmUp)
+        case .alone(let heartbeats): return isolate(model.parameters, heartbeats: heartbeats, level: levels[0])
+        }
+    }
+
+    private func isolate<Parameters: DetectorParameters>(_ parameters: Parameters, heartbeats: Int, level: Level)
+        -> any Workload
+    {
+        IsolatedModel<Parameters.Model>(heartbeats: heartbeats, level: level, parameters: parameters)
     }
 
     /// The kind of measurement.
@@ -29,21 +39,5 @@ struct BenchmarkedDetector: CustomStringConvertible {
         /// Watches nodes after a warm-up of this many heartbeats per node.
         case watching(nodes: Int, warmUp: Int)
         case alone(heartbeats: Int)
-    }
-
-    // Opens the detector as the service does, so that the benchmark measures the code that the service runs.
-    private struct Start: ModelVisitor {
-        typealias Outcome = any Workload
-        let task: Task
-        let levels: [Level]
-
-        func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> any Workload {
-            switch task {
-            case .watching(let nodes, let warmUp):
-                try WatchedStream<Model>(nodes: nodes, levels: levels, parameters: parameters, warmUp: warmUp)
-            case .alone(let heartbeats):
-                IsolatedModel<Model>(heartbeats: heartbeats, level: levels[0], parameters: parameters)
-            }
-        }
     }
 }

@@ -5,12 +5,12 @@ import PhiAccrual
 /// wheel, no events.
 struct IsolatedModel<Model: ArrivalModel>: Workload {
     let bytesPerNode: Int? = nil
-    private let threshold: Model.Threshold
+    private let rule: Model.LevelRule
     private let parameters: Model.Parameters
     private var arrivals: [Arrival] = []
 
     init(heartbeats: Int, level: Level, parameters: Model.Parameters) {
-        threshold = Model.threshold(for: level.policy)
+        rule = Model.levelRule(for: level.policy)
         self.parameters = parameters
         var stream = HeartbeatStream(nodes: 1, seed: 1)
         let segment = stream.next(heartbeats + 1)
@@ -31,7 +31,7 @@ struct IsolatedModel<Model: ArrivalModel>: Workload {
     func prepare() {}
 
     func run() {
-        var sweep = ThresholdSweep<Model>([threshold], group: Model.makeGroupState(parameters))
+        var sweep = PolicySweep<Model>([rule], group: Model.makeGroupState(parameters))
         sweep.run(arrivals, with: Model(parameters), unit: 1e9, warmUp: 0)
         blackHole(sweep.costs)
     }

@@ -1,19 +1,19 @@
 import PhiAccrual
 
 /// A detector that watches a stream of heartbeats, driven in the same steps as in the service.
-struct WatchedStream<Model: ArrivalModel>: Workload {
+struct WatchedStream: Workload {
     let heartbeats = 1000
     /// Bytes of the detector's arrays per node, without spare capacity. Nil for small numbers of nodes, where the parts
     /// that do not grow with nodes would dominate.
     private(set) var bytesPerNode: Int?
-    private var detector: Detector<Model>
+    private var detector: Detector
     private var stream: HeartbeatStream
     private var segment = Segment()
     private var events: [Event] = []
 
     /// - Parameter warmUp: Mean number of heartbeats per node before the measurement.
-    init(nodes: Int, levels: [Level], parameters: Model.Parameters, warmUp: Int) throws {
-        detector = Detector(.init(levels: levels, model: parameters, seed: 1))
+    init(nodes: Int, levels: [Level], model: DetectorSpec, warmUp: Int) throws {
+        detector = Detector(.init(levels: levels, model: model, seed: 1))
         stream = HeartbeatStream(nodes: nodes, seed: 1)
         for (number, key) in stream.keys.enumerated() {
             let identity = try NodeIdentity(group: "bench", name: "node-\(number)")

@@ -1,9 +1,7 @@
 /// Decides when a carrier has failed, and what follows when it is back.
 enum CarrierKeeper {
     /// Finds out whether the carrier of a node whose time is up has failed.
-    static func examineCarrier<Model>(
-        of slot: Int, in nodes: inout NodeTable<Model>, clocks: SilenceClocks, at now: Instant
-    ) {
+    static func examineCarrier(of slot: Int, in nodes: inout NodeTable, clocks: SilenceClocks, at now: Instant) {
         guard let number = nodes.carriers.number(of: slot), nodes.carriers[number]?.failedAt == nil,
             let proof = nodes.carriers[number].flatMap({ nodes.silences(clocks).timeOfProof(slot, $0, at: now) })
         else { return }
@@ -22,8 +20,8 @@ enum CarrierKeeper {
     }
 
     /// For its jobs, the outage of a carrier is a downtime of the detector.
-    fileprivate static func excuseRuns<Model>(
-        behind number: CarrierTable.Number, by jobs: JobKeeper, in nodes: inout NodeTable<Model>,
+    fileprivate static func excuseRuns(
+        behind number: CarrierTable.Number, by jobs: JobKeeper, in nodes: inout NodeTable,
         clocks: inout SilenceClocks, at now: Instant
     ) {
         guard let entry = nodes.carriers[number] else { return }
@@ -46,8 +44,8 @@ enum CarrierKeeper {
     }
 
     /// The nodes of a carrier that is down can only have been heard by another way.
-    fileprivate static func updateLastHeard<Model>(
-        of number: CarrierTable.Number, sufficient: Instant, in nodes: inout NodeTable<Model>, clocks: SilenceClocks
+    fileprivate static func updateLastHeard(
+        of number: CarrierTable.Number, sufficient: Instant, in nodes: inout NodeTable, clocks: SilenceClocks
     ) {
         let last = nodes.carriers[number].flatMap { entry in
             entry.isDown ? nil : nodes.silences(clocks).lastHeard(entry, sufficient: sufficient)
@@ -57,8 +55,8 @@ enum CarrierKeeper {
 }
 
 extension CarrierReport {
-    func apply<Model>(
-        to holds: inout HoldCoordinator, _ learner: inout Learner, in nodes: inout NodeTable<Model>,
+    func apply(
+        to holds: inout HoldCoordinator, _ learner: inout Learner, in nodes: inout NodeTable,
         clocks: inout SilenceClocks, at now: Instant, into events: inout [Event]
     ) {
         func endOutage(of number: CarrierTable.Number) {

@@ -83,7 +83,7 @@ extension NodeTable {
     }
 
     /// For questions about carriers, which do not depend on the detector's own trouble.
-    func silences(_ clocks: SilenceClocks) -> SilentFleet<Model> {
+    func silences(_ clocks: SilenceClocks) -> SilentFleet {
         SilentFleet(clocks: clocks, disturbedUntil: .earliest, nodes: self)
     }
 }

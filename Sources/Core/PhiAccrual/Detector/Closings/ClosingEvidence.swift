@@ -12,8 +12,8 @@ struct ClosingEvidence: Sendable {
         var grace: (slot: Int, length: Duration)?
 
         /// A node that is suspected already keeps its deadlines, and a notice tells of the evidence instead.
-        func apply<Model>(
-            to clocks: inout SilenceClocks, in nodes: inout NodeTable<Model>, at now: Instant,
+        func apply(
+            to clocks: inout SilenceClocks, in nodes: inout NodeTable, at now: Instant,
             into events: inout [Event]
         ) {
             for slot in explained { clocks.closingExplained(slot, in: nodes, at: now) }
@@ -34,8 +34,8 @@ struct ClosingEvidence: Sendable {
     /// Notes the closing in the records of its nodes, and judges it.
     ///
     /// - Parameter disturbedUntil: The end of the last period in which the detector did not receive normally.
-    mutating func judge<Model>(
-        _ connection: ClosedConnection, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+    mutating func judge(
+        _ connection: ClosedConnection, in nodes: inout NodeTable, clocks: SilenceClocks,
         disturbedUntil: Instant,
         at now: Instant
     ) -> Decision {
@@ -78,13 +78,13 @@ struct ClosingEvidence: Sendable {
 
     /// Whether a closing at this instant came over a path that worked. The detector's own system gives a connection up only after a
     /// long silence.
-    private func isPrompt<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> Bool {
-        guard nodes.rules(slot).onClose != .never, nodes.models[slot].expectedGap != nil else { return false }
+    private func isPrompt(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Bool {
+        guard nodes.rules(slot).onClose != .never, nodes[slot].expectedGap != nil else { return false }
         return now - nodes[slot].arrivedAt <= nodes.interval(slot) + Self.minGrace
     }
 
     /// How long the node may take to be heard again; nil if its closed connection is no evidence.
-    private func grace<Model>(of slot: Int, in nodes: NodeTable<Model>, clocks: SilenceClocks, at now: Instant)
+    private func grace(of slot: Int, in nodes: NodeTable, clocks: SilenceClocks, at now: Instant)
         -> Duration?
     {
         let interval = nodes.ownInterval(slot)
@@ -106,7 +106,7 @@ struct ClosingEvidence: Sendable {
 
     /// A node repeats its newest heartbeat on a new connection. If its interval is unknown, the next one may be minutes away.
     /// - Returns: Whether the repetition therefore ends the grace.
-    func acceptRepetition<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) -> Bool {
+    func acceptRepetition(_ slot: Int, in nodes: inout NodeTable) -> Bool {
         guard nodes[slot].flags.contains(.closed), nodes.ownInterval(slot) == nil,
             !nodes[slot].state.isSuspectedAnywhere
         else { return false }
@@ -117,7 +117,7 @@ struct ClosingEvidence: Sendable {
 
     /// The same sender is heard again. Its group learns how long that took, unless a part of the time had another cause.
     /// - Precondition: The heartbeat is not applied to the node's record yet.
-    mutating func noteReturn<Model>(_ slot: Int, in nodes: NodeTable<Model>, disturbedUntil: Instant, at now: Instant) {
+    mutating func noteReturn(_ slot: Int, in nodes: NodeTable, disturbedUntil: Instant, at now: Instant) {
         guard let closedAt = nodes.disconnectedAt(slot), closedAt >= disturbedUntil,
             !nodes[slot].flags.contains(.exempt)
         else { return }
@@ -127,8 +127,8 @@ struct ClosingEvidence: Sendable {
     // MARK: Many at once
 
     /// - Returns: Nil unless the closings of the scope are many at once. Otherwise, the nodes that were not returned before.
-    private mutating func add<Model>(
-        _ slot: Int, to scope: ActiveHolds.Scope, isRepeated: Bool, in nodes: NodeTable<Model>, at now: Instant
+    private mutating func add(
+        _ slot: Int, to scope: ActiveHolds.Scope, isRepeated: Bool, in nodes: NodeTable, at now: Instant
     ) -> [Int]? {
         var window = recent.removeWindow(of: scope)
         let wereMany = window.areMany
@@ -168,7 +168,7 @@ extension NodeTable {
 
     /// The node's interval in nanoseconds; nil if it announces none and has had no gap.
     fileprivate func ownInterval(_ slot: Int) -> Int64? {
-        guard models[slot].samples > 0 || coldStates[slot].announcesInterval else { return nil }
-        return models[slot].expectedGap
+        guard models.history(slot).samples > 0 || coldStates[slot].announcesInterval else { return nil }
+        return self[slot].expectedGap
     }
 }

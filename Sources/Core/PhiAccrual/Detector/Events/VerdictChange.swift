@@ -7,15 +7,15 @@ struct VerdictChange {
     var before: NodeState
     var evidence: Evidence
 
-    @inline(never) init<Model>(of slot: Int, in nodes: NodeTable<Model>, clocks: SilenceClocks, at now: Instant) {
+    @inline(never) init(of slot: Int, in nodes: borrowing NodeTable, clocks: borrowing SilenceClocks, at now: Instant) {
         let node = nodes[slot]
         self.slot = slot
         self.now = now
         before = node.state
         let lastHeard = clocks.lastHeard(slot, in: nodes)
         evidence = Evidence(
-            phi: nodes.models[slot].phi(after: node.silence(at: now.nanoseconds)),
-            silence: max(0, (now - lastHeard).nanoseconds), expected: nodes.models[slot].expectedGap, missing: 0,
+            phi: nodes.models.phi(slot, after: node.silence(at: now.nanoseconds)),
+            silence: max(0, (now - lastHeard).nanoseconds), expected: nodes[slot].expectedGap, missing: 0,
             ownLate: 0, samples: 0, disconnected: nodes.disconnectedAt(slot).map { max(0, (now - $0).nanoseconds) },
             discarded: nodes.coldStates[slot].senders.others.discarded)
         nodes.addJob(slot, to: &evidence, lastHeard: lastHeard, at: now)
@@ -23,8 +23,8 @@ struct VerdictChange {
 
     /// Emits a transition for each level whose verdict has changed.
     /// - Parameter verdict: The new verdict of all levels; nil for those in the node's record.
-    @inline(never) func emit<Model>(
-        to verdict: Verdict? = nil, in nodes: inout NodeTable<Model>, clocks: SilenceClocks, into events: inout [Event]
+    @inline(never) func emit(
+        to verdict: Verdict? = nil, in nodes: inout NodeTable, clocks: SilenceClocks, into events: inout [Event]
     ) {
         for level in 0..<nodes.levelCount {
             let after = verdict ?? nodes[slot].state.verdict(atLevel: level)
@@ -32,8 +32,8 @@ struct VerdictChange {
         }
     }
 
-    func emit<Model>(
-        _ level: Int, from: Verdict, to: Verdict, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+    func emit(
+        _ level: Int, from: Verdict, to: Verdict, in nodes: inout NodeTable, clocks: SilenceClocks,
         into events: inout [Event]
     ) {
         guard from != to, to != .new else { return }
@@ -44,10 +44,10 @@ struct VerdictChange {
         var evidence = evidence
         evidence.missing = node.missing
         evidence.senderLate = node.senderLate
-        evidence.samples = nodes.models[slot].samples
+        evidence.samples = nodes.models.history(slot).samples
         evidence.timeout = nodes.timeout(slot, level)
         evidence.thresholdPhi = nodes.thresholdPhi(slot, level)
-        evidence.timeoutBasis = nodes.models[slot].timeoutBasis(in: nodes[slot, level])
+        evidence.timeoutBasis = nodes.grounds(slot, level).basis
         evidence.provisionalBudget = nodes.provisionalBudget(slot, level)
         if to == .suspected {
             let silence = clocks[slot]

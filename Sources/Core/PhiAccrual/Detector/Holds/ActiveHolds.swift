@@ -41,7 +41,7 @@ struct ActiveHolds: Sendable {
         }
 
         /// Nil stands for all nodes.
-        func groups<Model>(in nodes: NodeTable<Model>) -> [String?] { carrier?.groups ?? [nodes.name(of: scope)] }
+        func groups(in nodes: NodeTable) -> [String?] { carrier?.groups ?? [nodes.name(of: scope)] }
 
         /// A carrier may have lost all its nodes, and its number with them.
         func hasValidScope(amongGroups count: Int) -> Bool {

@@ -17,8 +17,8 @@ struct HoldCoordinator: Sendable {
         /// Heartbeats that were delayed on their way arrive all at once, so gaps in this period must not be learned.
         var disturbance: (start: Instant, end: Instant)?
 
-        func apply<Model>(
-            to clocks: inout SilenceClocks, _ learner: inout Learner, in nodes: inout NodeTable<Model>, at now: Instant
+        func apply(
+            to clocks: inout SilenceClocks, _ learner: inout Learner, in nodes: inout NodeTable, at now: Instant
         ) {
             if let disturbance { learner.noteDisturbance(from: disturbance.start, to: disturbance.end) }
             for release in releases {
@@ -41,14 +41,14 @@ struct HoldCoordinator: Sendable {
     @inline(__always) var nextCheck: Instant { Instant(nanoseconds: holds.nextCheck) }
 
     /// The groups of the published holds, each once; nil stands for all nodes.
-    func heldGroups<Model>(in nodes: NodeTable<Model>) -> [String?] {
+    func heldGroups(in nodes: NodeTable) -> [String?] {
         let names = holds.active.filter { $0.candidate == nil }.flatMap { $0.groups(in: nodes) }
         var seen: Set<String?> = []
         return names.filter { seen.insert($0).inserted }
     }
 
     /// Whether a published hold covers the node's group or its carrier.
-    @inline(__always) func covers<Model>(_ slot: Int, in nodes: NodeTable<Model>) -> Bool {
+    @inline(__always) func covers(_ slot: Int, in nodes: NodeTable) -> Bool {
         guard !holds.isEmpty else { return false }
         return holds.publishedSince(for: nodes.scopes(of: slot)) != nil
     }
@@ -62,7 +62,7 @@ struct HoldCoordinator: Sendable {
     // MARK: Beginnings
 
     /// Until when the suspicion of a node whose time is up must wait; nil if its silence is its own.
-    mutating func delay<Model>(of slot: Int, in fleet: SilentFleet<Model>, at due: Instant, into events: inout [Event])
+    mutating func delay(of slot: Int, in fleet: SilentFleet, at due: Instant, into events: inout [Event])
         -> Instant?
     {
         let isHeld = fleet.clocks[slot].heldUntil != nil
@@ -71,8 +71,8 @@ struct HoldCoordinator: Sendable {
     }
 
     /// Returns whether a hold covers the node. Begins one if its silence is one of many, or if the sample cannot show that yet.
-    private mutating func beginHolding<Model>(
-        _ slot: Int, in fleet: SilentFleet<Model>, at due: Int64, into events: inout [Event]
+    private mutating func beginHolding(
+        _ slot: Int, in fleet: SilentFleet, at due: Int64, into events: inout [Event]
     ) -> Bool {
         let node = fleet.nodes[slot]
         guard let rule = fleet.nodes.rules(slot).hold, node.state.isWatched, fleet.hasHoldTimeLeft(slot, at: due),
@@ -110,8 +110,8 @@ struct HoldCoordinator: Sendable {
     }
 
     /// Returns whether the hold of the node's carrier covers it, and begins that hold if needed. Nil if no failed carrier decides that.
-    private mutating func holdWithCarrier<Model>(
-        _ slot: Int, in fleet: SilentFleet<Model>, at due: Int64, under rule: HoldRule, into events: inout [Event]
+    private mutating func holdWithCarrier(
+        _ slot: Int, in fleet: SilentFleet, at due: Int64, under rule: HoldRule, into events: inout [Event]
     ) -> Bool? {
         let now = Instant(nanoseconds: due)
         guard let number = fleet.nodes.carriers.number(of: slot), let entry = fleet.carrier(cuttingOff: slot, at: now),
@@ -133,7 +133,7 @@ struct HoldCoordinator: Sendable {
 
     /// Whether an active hold explains the silence of the node. A hold of all nodes does not if the path to its own group
     /// works all the time.
-    private mutating func isCovered<Model>(_ slot: Int, in fleet: SilentFleet<Model>, at due: Int64) -> Bool {
+    private mutating func isCovered(_ slot: Int, in fleet: SilentFleet, at due: Int64) -> Bool {
         let group = fleet.nodes[slot].group
         if group > 0, holds.isActive(group) { return true }
         guard let began = holds.began(nil) else { return false }
@@ -148,8 +148,8 @@ struct HoldCoordinator: Sendable {
         return !sampler.sample(group, of: fleet, using: &random).isHeard
     }
 
-    private mutating func begin<Model>(
-        _ scope: Scope, _ found: SilenceSample, _ slot: Int, in fleet: SilentFleet<Model>, at now: Int64,
+    private mutating func begin(
+        _ scope: Scope, _ found: SilenceSample, _ slot: Int, in fleet: SilentFleet, at now: Int64,
         heldSince start: Int64, under rule: HoldRule, into events: inout [Event]
     ) {
         // Two samples may disagree. A hold that is active covers the node.
@@ -169,7 +169,7 @@ struct HoldCoordinator: Sendable {
     // MARK: Checks
 
     /// Checks the hold whose check is next. Apply the outcome before the next call.
-    mutating func checkNext<Model>(in fleet: SilentFleet<Model>, into events: inout [Event]) -> Outcome {
+    mutating func checkNext(in fleet: SilentFleet, into events: inout [Event]) -> Outcome {
         let now = holds.nextCheck
         guard var hold = holds.dequeueDue(at: now) else { return Outcome() }
         if let candidate = hold.candidate { return decide(hold, about: candidate, in: fleet, at: now, into: &events) }
@@ -182,7 +182,7 @@ struct HoldCoordinator: Sendable {
     }
 
     /// Whether a hold has no reason any more: few nodes of its scope are overdue, or those that are had time to reconnect.
-    private mutating func isOver<Model>(_ hold: Hold, in fleet: SilentFleet<Model>, at now: Int64) -> Bool {
+    private mutating func isOver(_ hold: Hold, in fleet: SilentFleet, at now: Int64) -> Bool {
         guard fleet.nodes.settings.rules.usesHolds else { return true }
         if hold.carrier != nil { return hold.scope.flatMap { fleet.nodes.carriers[$0]?.failedAt } == nil }
         if let recoveredAt = hold.recoveredAt, now.subtractingSaturated(recoveredAt) >= Self.reconnectionTime {
@@ -193,8 +193,8 @@ struct HoldCoordinator: Sendable {
     }
 
     /// Samples again for an undecided hold.
-    private mutating func decide<Model>(
-        _ hold: Hold, about candidate: ActiveHolds.SampledNode, in fleet: SilentFleet<Model>, at now: Int64,
+    private mutating func decide(
+        _ hold: Hold, about candidate: ActiveHolds.SampledNode, in fleet: SilentFleet, at now: Int64,
         into events: inout [Event]
     ) -> Outcome {
         holds.end(hold)
@@ -230,15 +230,15 @@ struct HoldCoordinator: Sendable {
     // MARK: Ends
 
     /// A carrier is heard again.
-    mutating func release<Model>(
-        carrier number: CarrierTable.Number, in fleet: SilentFleet<Model>, at now: Instant, into events: inout [Event]
+    mutating func release(
+        carrier number: CarrierTable.Number, in fleet: SilentFleet, at now: Instant, into events: inout [Event]
     ) -> Outcome {
         guard let hold = holds.dequeue(where: { $0.scope == number }) else { return Outcome() }
         return end(hold, .released, in: fleet, at: now.nanoseconds, into: &events)
     }
 
-    private mutating func end<Model>(
-        _ hold: Hold, _ phase: HoldChange.Phase, in fleet: SilentFleet<Model>, at now: Int64, into events: inout [Event]
+    private mutating func end(
+        _ hold: Hold, _ phase: HoldChange.Phase, in fleet: SilentFleet, at now: Int64, into events: inout [Event]
     ) -> Outcome {
         holds.end(hold)
         events += fleet.events(phase, of: hold, at: now)
@@ -276,7 +276,7 @@ struct HoldCoordinator: Sendable {
 
     /// A node that ends a held silence with a restart was down. So was one that is suspected instead of being held again.
     /// - Precondition: The heartbeat of the new start is not applied yet.
-    func disproof<Model>(byRestartOf slot: Int, in fleet: SilentFleet<Model>, at now: Instant) -> DisprovedHold? {
+    func disproof(byRestartOf slot: Int, in fleet: SilentFleet, at now: Instant) -> DisprovedHold? {
         let node = fleet.nodes[slot]
         let silence = fleet.clocks[slot]
         guard node.state.isWatched, !node.isPaused else { return nil }

@@ -15,7 +15,7 @@ struct SilenceSampler {
     var wasHeld = false
 
     /// Samples established nodes of a scope in random order, until enough of them are overdue or heard.
-    func sample<Model>(_ scope: ActiveHolds.Scope, of fleet: SilentFleet<Model>, using random: inout SplitMix64)
+    func sample(_ scope: ActiveHolds.Scope, of fleet: SilentFleet, using random: inout SplitMix64)
         -> SilenceSample
     {
         var found = SilenceSample()
@@ -44,9 +44,7 @@ struct SilenceSampler {
         return found
     }
 
-    @inline(__always) private func sample<Model>(
-        _ slot: Int, of fleet: SilentFleet<Model>, into found: inout SilenceSample
-    ) {
+    @inline(__always) private func sample(_ slot: Int, of fleet: SilentFleet, into found: inout SilenceSample) {
         let node = fleet.nodes[slot]
         if wasHeld, node.flags.contains(.exempt), fleet.clocks[slot].wasHeld { return }
         guard fleet.isEstablished(slot) else {

@@ -1,16 +1,16 @@
 /// What the silences of all nodes say about the network. `HoldCoordinator` reads the nodes through it.
 ///
 /// It shares the detector's tables. Do not keep it while the detector changes, or the tables are copied.
-struct SilentFleet<Model: ArrivalModel> {
+struct SilentFleet {
     let clocks: SilenceClocks
     /// The end of the last period in which the detector did not receive normally.
     let disturbedUntil: Instant
-    let nodes: NodeTable<Model>
+    let nodes: NodeTable
 
     // MARK: One node
 
     /// Whether the node was heard long enough that its silence says something about the network.
-    @inline(__always) func isEstablished(_ slot: Int) -> Bool {
+    func isEstablished(_ slot: Int) -> Bool {
         let node = nodes[slot]
         guard node.confirmations >= WatchedNode.establishedHeartbeats, node.state.isTrusted, !node.isPaused else {
             return false
@@ -21,21 +21,22 @@ struct SilentFleet<Model: ArrivalModel> {
     }
 
     /// Whether the node's last heartbeat came at an instant or later, also without the delay that it had beyond `lateness`.
-    @inline(__always) func isHeard(_ slot: Int, since instant: Int64, lateness: Int64) -> Bool {
-        nodes[slot].lastArrival.subtractingSaturated(max(0, nodes.models[slot].latenessOfLast - lateness)) >= instant
+    func isHeard(_ slot: Int, since instant: Int64, lateness: Int64) -> Bool {
+        nodes[slot].lastArrival.subtractingSaturated(max(0, nodes.models.history(slot).latenessOfLast - lateness))
+            >= instant
     }
 
     /// Whether a silence of the node can begin and end within a hold.
-    @inline(__always) func isComparable(_ slot: Int, under rule: HoldRule) -> Bool {
-        nodes.models[slot].expectedGap ?? 0 <= rule.maxDuration
+    func isComparable(_ slot: Int, under rule: HoldRule) -> Bool {
+        nodes[slot].expectedGap ?? 0 <= rule.maxDuration
     }
 
     /// Whether its silence is longer than the expected gap and than two in three of its gaps. Without φ, the expected
     /// gap decides.
-    @inline(__always) func isOverdue(_ slot: Int, at now: Int64) -> Bool {
+    func isOverdue(_ slot: Int, at now: Int64) -> Bool {
         let silence = nodes[slot].silence(at: now)
-        guard let expected = nodes.models[slot].expectedGap, silence > expected else { return false }
-        return nodes.models[slot].phi(after: silence).map { $0 >= 0.5 } ?? true
+        guard let expected = nodes[slot].expectedGap, silence > expected else { return false }
+        return nodes.models.phi(slot, after: silence).map { $0 >= 0.5 } ?? true
     }
 
     /// Whether the node's last held silence was its own, so that the present one is neither held nor evidence for a hold.
@@ -48,11 +49,11 @@ struct SilentFleet<Model: ArrivalModel> {
     func isClosingDecisive(_ slot: Int) -> Bool { clocks.deadline(slot, 0, in: nodes)?.cause == .connectionClosed }
 
     /// Whether the node delivers only a small part of its heartbeats. Its silences are its own, even if its neighbours share them.
-    func fallsShort(_ slot: Int) -> Bool { nodes.models[slot].timeoutBasis(in: nodes[slot, 0]) == .shortfall }
+    func fallsShort(_ slot: Int) -> Bool { nodes.grounds(slot, 0).basis == .shortfall }
 
     /// Whether the node's own closed connection explains its silence. Within the first second, other connections may
     /// still close for the same reason.
-    @inline(__always) func isExplainedByClosing(_ slot: Int, at now: Int64) -> Bool {
+    func isExplainedByClosing(_ slot: Int, at now: Int64) -> Bool {
         guard nodes[slot].flags.contains(.closed), let grace = clocks[slot].grace else { return false }
         let present = clocks.reading(slot, nodes[slot], at: Instant(nanoseconds: now))
         return (present - grace.start).nanoseconds >= ClosingWindow.length
@@ -74,7 +75,7 @@ struct SilentFleet<Model: ArrivalModel> {
 
     /// When the candidate's next heartbeat would arrive, every node with the same interval is either overdue or heard.
     func undecidedTime(_ slot: Int, under rule: HoldRule) -> Int64 {
-        min(nodes.models[slot].expectedGap ?? 0, rule.maxDuration)
+        min(nodes[slot].expectedGap ?? 0, rule.maxDuration)
     }
 
     /// Whether the node is still watched: a forgotten node is no evidence.
@@ -91,7 +92,8 @@ struct SilentFleet<Model: ArrivalModel> {
         return SilenceSampler(
             lastHeard: node.arrivedAt < disturbedUntil ? .min : node.lastArrival,
             expectedAt: nodes.expectedArrival(slot, timingOutAt: due),
-            lateness: nodes.models[slot].latenessOfLast, now: due, group: node.group, wasHeld: clocks[slot].wasHeld)
+            lateness: nodes.models.history(slot).latenessOfLast, now: due, group: node.group,
+            wasHeld: clocks[slot].wasHeld)
     }
 
     /// Samples other nodes to classify the silence of one node.
@@ -140,7 +142,7 @@ struct SilentFleet<Model: ArrivalModel> {
         return hold.recoveredAt != nil || countReturned(from: hold) >= needed
     }
 
-    @inline(__always) func forEachNode(in scope: ActiveHolds.Scope, _ body: (_ slot: Int) -> Void) {
+    func forEachNode(in scope: ActiveHolds.Scope, _ body: (_ slot: Int) -> Void) {
         if let scope, CarrierTable.numbers.contains(scope) {
             for slot in nodes.carriers[scope]?.members ?? [] { body(Int(slot)) }
             return

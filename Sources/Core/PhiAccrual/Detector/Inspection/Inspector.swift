@@ -1,22 +1,18 @@
 /// Answers questions about the nodes of a detector, and changes nothing.
 ///
 /// It shares the detector's tables. Do not keep it while the detector changes, or the tables are copied.
-package struct Inspector<Model: ArrivalModel> {
+package struct Inspector {
     let clocks: SilenceClocks
     let holds: ActiveHolds
-    let nodes: NodeTable<Model>
+    let nodes: NodeTable
 
     /// Nil if the node is unknown.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func status(of key: NodeKey, at now: Instant) -> NodeStatus? {
         nodes.slot(of: key).map { status(ofSlot: $0, at: now) }
     }
 
     /// The timeouts at a level of the nodes in at most `limit` slots from `cursor` on, each with the origin of the node's policy, and the
     /// next cursor; nil after the last slot.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func timeouts(
         atLevel level: Int, in scope: PolicyScope = .everyone, from cursor: Int, limit: Int
     ) -> (page: [(origin: Origin, timeout: NodeTimeout)], next: Int?) {
@@ -26,8 +22,8 @@ package struct Inspector<Model: ArrivalModel> {
             return (
                 nodes.decisivePolicy(slot, level).origin,
                 NodeTimeout(
-                    timeout: timeout, interval: nodes.models[slot].expectedGap,
-                    basis: nodes.models[slot].timeoutBasis(in: nodes[slot, level]),
+                    timeout: timeout, interval: nodes[slot].expectedGap,
+                    basis: nodes.grounds(slot, level).basis,
                     isThatOfLevelBefore: level > 0 && timeout != nil && timeout == nodes.timeout(slot, level - 1),
                     isProvisional: nodes.provisionalBudget(slot, level) != nil,
                     thresholdPhi: nodes.thresholdPhi(slot, level))
@@ -41,7 +37,6 @@ package struct Inspector<Model: ArrivalModel> {
     }
 
     /// Where the timeouts of the same nodes will be after a further day, as far as their models can tell.
-    @specialized(where Model == AdaptiveModel)
     package func timeoutsAfterDay(
         atLevel level: Int, in scope: PolicyScope = .everyone, from cursor: Int, limit: Int,
         where isWanted: (Origin) -> Bool
@@ -52,15 +47,13 @@ package struct Inspector<Model: ArrivalModel> {
             guard isNode(inSlot: slot, in: scope), isWanted(nodes.decisivePolicy(slot, level).origin) else {
                 return nil
             }
-            let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
-            let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
-            return nodes.models[slot].timeoutAfterDay(atLevel: level, thresholds.span, levelStates)
+            return nodes.adaptiveNode(slot)?.timeoutAfterDay(atLevel: level)
         }
     }
 
     /// The node's φ after a silence in nanoseconds.
     package func phi(of key: NodeKey, after silence: Int64) -> Double? {
-        nodes.slot(of: key).flatMap { nodes.models[$0].phi(after: silence) }
+        nodes.slot(of: key).flatMap { nodes.models.phi($0, after: silence) }
     }
 
     /// The timeout of each node, in the order of their slots.
@@ -74,38 +67,33 @@ package struct Inspector<Model: ArrivalModel> {
     package func timing(of key: NodeKey, level: Int) -> (node: NodeIdentity, timeout: Int64, interval: Int64)? {
         guard let slot = nodes.slot(of: key), let node = nodes.coldStates[slot].identity,
             nodes.decisivePolicy(slot, level).origin.source != .job, let timeout = nodes.timeout(slot, level),
-            let interval = nodes.models[slot].intervalOfBounds(under: nodes.threshold(slot, level))
+            let interval = nodes.adaptiveNode(slot)?.intervalOfBounds(atLevel: level) ?? nodes[slot].expectedGap
         else { return nil }
         return (node, timeout, interval)
     }
 
     /// Why the timeout of the node's first level is well above its minimum; nil if it is not. It may take a few milliseconds.
-    package func longTimeout(of key: NodeKey) -> LongTimeout? {
-        guard let slot = nodes.slot(of: key), nodes[slot].sendsHeartbeats else { return nil }
-        let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
-        let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
-        return nodes.models[slot].longTimeout(thresholds.span, levelStates)
-    }
+    package func longTimeout(of key: NodeKey) -> LongTimeout? { streamingNode(key)?.longTimeout }
 
     /// Nil if the node was late recently.
     package func punctuality(of key: NodeKey, withMinimum minimum: TimeoutBound) -> Punctuality? {
+        streamingNode(key)?.punctuality(withMinimum: minimum)
+    }
+
+    private func streamingNode(_ key: NodeKey) -> AdaptiveNode? {
         guard let slot = nodes.slot(of: key), nodes[slot].sendsHeartbeats else { return nil }
-        let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
-        let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
-        return nodes.models[slot].punctuality(withMinimum: minimum, thresholds.span, levelStates)
+        return nodes.adaptiveNode(slot)
     }
 
     /// What has decided the node's timeout at a level.
     package func basis(of key: NodeKey, level: Int) -> TimeoutBasis? {
-        nodes.slot(of: key).map { nodes.models[$0].timeoutBasis(in: nodes[$0, level]) }
+        nodes.slot(of: key).map { nodes.grounds($0, level).basis }
     }
 
     /// The changes of pace, the phases, and the recurring stalls that were learned of the node.
     package func lessons(of key: NodeKey) -> [Lesson] {
-        guard let slot = nodes.slot(of: key), nodes[slot].sendsHeartbeats,
-            let timeout = nodes.timeout(slot, 0)
-        else { return [] }
-        return nodes.models[slot].lessons(under: nodes.threshold(slot, 0), timeout: timeout)
+        guard let slot = nodes.slot(of: key), let timeout = nodes.timeout(slot, 0) else { return [] }
+        return streamingNode(key)?.lessons(timeout: timeout) ?? []
     }
 
     /// The node's present threshold at a level: the φ that a silence reaches when the timeout expires. Nil without a timeout or
@@ -138,8 +126,6 @@ package struct Inspector<Model: ArrivalModel> {
 
     /// Status of at most `limit` nodes in slots from `cursor` on, and the next cursor; nil after the last slot. A node
     /// that is present throughout appears exactly once.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func statuses(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeStatus], next: Int?) {
         var page: [NodeStatus] = []
         var slot = max(0, cursor)
@@ -151,7 +137,7 @@ package struct Inspector<Model: ArrivalModel> {
     }
 
     private func status(ofSlot slot: Int, at now: Instant) -> NodeStatus {
-        let (node, model) = (nodes[slot], nodes.models[slot])
+        let node = nodes[slot]
         let isHeard = node.state.phase != .new
         let isWatched = node.state.isWatched
         let job = jobStatus(slot, at: now)
@@ -162,10 +148,12 @@ package struct Inspector<Model: ArrivalModel> {
             sequence: isHeard ? node.sequence : nil,
             lastArrival: isHeard ? clocks.lastHeard(slot, in: nodes) : nil,
             isSilenceMinimum: isHeard && clocks[slot].restart?.lastHeard == node.arrivedAt,
-            phi: hasPhi ? model.phi(after: node.silence(at: now.nanoseconds)) : nil, expected: model.expectedGap,
+            phi: hasPhi ? nodes.models.phi(slot, after: node.silence(at: now.nanoseconds)) : nil,
+            expected: node.expectedGap,
             missing: isWatched ? missing(slot, at: now) : 0, lost: node.missing,
             discarded: nodes.coldStates[slot].senders.discarded,
-            discardedSinceArrival: nodes.coldStates[slot].senders.others.discarded, samples: model.samples,
+            discardedSinceArrival: nodes.coldStates[slot].senders.others.discarded,
+            samples: nodes.models.history(slot).samples,
             pause: nodes.coldStates[slot].pause,
             disconnectedAt: nodes.disconnectedAt(slot), heldSince: heldSince(slot),
             levels: (0..<nodes.levelCount).map { status(ofSlot: slot, level: $0, at: now) }, job: job)
@@ -187,7 +175,7 @@ package struct Inspector<Model: ArrivalModel> {
     }
 
     /// A hold covers the first level as soon as the node is overdue, and the others from their own timeouts on.
-    @inline(__always) func heldSince(_ slot: Int, level: Int, at now: Instant) -> Instant? {
+    func heldSince(_ slot: Int, level: Int, at now: Instant) -> Instant? {
         guard !holds.isEmpty, let began = heldSince(slot) else { return nil }
         let overdue = Instant(nanoseconds: nodes[slot].lastArrival.addingSaturated(nodes.timeout(slot, level) ?? 0))
         return level == 0 || overdue <= now ? max(began, overdue) : nil
@@ -203,7 +191,7 @@ package struct Inspector<Model: ArrivalModel> {
     func missing(_ slot: Int, at now: Instant) -> Int64 {
         // A job that is within its margin misses nothing, however long it rests.
         guard nodes[slot].sendsHeartbeats || nodes[slot].state.isSuspectedAnywhere else { return 0 }
-        guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
+        guard let interval = nodes[slot].expectedGap, interval > 0 else { return 0 }
         let restart = nodes[slot].flags.contains(.exempt) ? clocks[slot].restart : nil
         let start = max(nodes[slot].lastArrival, restart?.countsFrom.nanoseconds ?? .min)
         let silence = now.nanoseconds.subtractingSaturated(start).subtractingSaturated(
@@ -214,9 +202,12 @@ package struct Inspector<Model: ArrivalModel> {
 }
 
 extension SilenceClocks {
-    /// The deadline that users and replays see. It is inlined, because a replay asks twice for each heartbeat.
-    @inline(__always) func shownDeadline<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) -> Instant? {
-        if level == 0, let expiry = plainExpiry(slot, in: nodes, at: .never) { return expiry }
+    /// The deadline that users and replays see. A replay asks twice for each heartbeat.
+    func shownDeadline(_ slot: Int, _ level: Int, in nodes: NodeTable) -> Instant? {
+        if level == 0, let expiry = plainExpiry(slot, nodes[slot], timeout: nodes.timeoutOfPolicy(slot, 0), at: .never)
+        {
+            return expiry
+        }
         // What a node without a known interval is given is no estimate.
         if nodes[slot].state.isWatched, !nodes[slot].flags.contains(.exempt), nodes.timeout(slot, level) == nil {
             return nil

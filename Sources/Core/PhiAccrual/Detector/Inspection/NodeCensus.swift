@@ -56,8 +56,6 @@ extension Inspector {
 
     /// Does the next step of a census. A node that is present throughout counts exactly once.
     /// - Returns: Whether the census is complete.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func proceed(with census: inout NodeCensus, at now: Instant) -> Bool {
         if census.groups.isEmpty { begin(&census) }
         if let cursor = census.cursor {
@@ -86,7 +84,7 @@ extension Inspector {
         }
     }
 
-    @inline(__always) private func count(_ slot: Int, in census: inout NodeCensus, at now: Instant) {
+    private func count(_ slot: Int, in census: inout NodeCensus, at now: Instant) {
         let node = nodes[slot]
         let group = Int(node.group) < census.indices.count ? census.indices[Int(node.group)] : 0
         for level in 0..<nodes.levelCount {
@@ -103,7 +101,7 @@ extension Inspector {
         }
     }
 
-    @inline(__always) func state(_ slot: Int, _ level: Int, at now: Instant) -> NodeStatus.State {
+    func state(_ slot: Int, _ level: Int, at now: Instant) -> NodeStatus.State {
         NodeStatus.State(
             nodes[slot].state.verdict(atLevel: level), isPaused: nodes[slot].flags.contains(.paused),
             isHeld: heldSince(slot, level: level, at: now) != nil)
@@ -111,30 +109,30 @@ extension Inspector {
 
     /// Per second; 0 without a budget.
     /// - Parameter provisional: Nil for the stated budget.
-    @inline(__always) func allowedMistakes(_ slot: Int, _ level: Int, under provisional: ProvisionalBudget?) -> Double {
+    func allowedMistakes(_ slot: Int, _ level: Int, under provisional: ProvisionalBudget?) -> Double {
         guard case .mistakes(let budget) = nodes.effectivePolicy(slot, level).policy.rule,
-            let interval = nodes.models[slot].expectedGap, interval > 0
+            let interval = nodes[slot].expectedGap, interval > 0
         else { return 0 }
         return (provisional?.mistakesPerHeartbeat ?? budget.rate.perHeartbeat(interval: Double(interval))) * 1e9
             / Double(interval)
     }
 
     /// Per second. A price has no budget, but a grown node should make no more mistakes than a young one may.
-    @inline(__always) private func tolerableMistakes(_ slot: Int, _ level: Int) -> Double {
+    private func tolerableMistakes(_ slot: Int, _ level: Int) -> Double {
         guard case .price(_, let initially?) = nodes.effectivePolicy(slot, level).policy.rule,
-            let interval = nodes.models[slot].expectedGap, interval > 0
+            let interval = nodes[slot].expectedGap, interval > 0
         else { return allowedMistakes(slot, level, under: nodes.provisionalBudget(slot, level)) }
         return initially.perHeartbeat(interval: Double(interval)) * 1e9 / Double(interval)
     }
 
     /// 0 for a node that needs no attention, up to 1 for one that missed a heartbeat, and above 1 for a suspected one.
-    @inline(__always) private func badness(_ slot: Int, at now: Instant) -> Double {
+    private func badness(_ slot: Int, at now: Instant) -> Double {
         let node = nodes[slot]
         guard !node.flags.contains(.paused) else { return 0 }
         let silence = Double(max(1, now.nanoseconds.subtractingSaturated(node.lastArrival)))
         // The latest suspicions come first: nodes that died long ago must not hide them.
         if node.state.isSuspectedAnywhere { return 1 + 1e9 / silence }
-        guard node.state.isWatched, let expected = nodes.models[slot].expectedGap else { return 0 }
+        guard node.state.isWatched, let expected = nodes[slot].expectedGap else { return 0 }
         return max(0, 1 - 2 * Double(expected) / silence)
     }
 }

@@ -50,8 +50,6 @@ extension NodeGlance {
 
 extension Inspector {
     /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
     package func glances(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeGlance], next: Int?) {
         let (slots, next) = nodes.page(from: cursor, limit: limit)
         var page: [NodeGlance] = []
@@ -68,7 +66,7 @@ extension Inspector {
                     silence: node.state.phase == .new
                         ? nil
                         : max(0, now.nanoseconds.subtractingSaturated(clocks.lastHeard(slot, in: nodes).nanoseconds)),
-                    timeout: isWatched ? nodes.timeout(slot, 0) : nil, expected: nodes.models[slot].expectedGap,
+                    timeout: isWatched ? nodes.timeout(slot, 0) : nil, expected: nodes[slot].expectedGap,
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,

@@ -43,7 +43,7 @@ extension Detector {
             key: ping.key, incarnation: node.incarnation, sequence: node.sequence &+ 1,
             announcedInterval: ping.details.terms.every ?? 0, isLeaving: ping.report == .leaving)
         if ping.report == .succeeded, jobs.staysNode(slot, despite: ping.details.terms, in: nodes) {
-            sign.announcedInterval = Int64(saturating: Double(node.announcedInterval.value))
+            sign.announcedInterval = node.announcedInterval.value.wholeNanoseconds
             return acceptStray(sign, slot, at: now, into: &events)
         }
         let comeback = beginHearing(sign, slot, isSameSender: false, at: now)
@@ -51,7 +51,7 @@ extension Detector {
             events += jobs.succeed(
                 slot, ping, isHeld: holds.covers(slot, in: nodes), in: &nodes, clocks: clocks, at: now)
         }
-        budgets.update(slot, in: &nodes, at: now, into: &events)
+        budgets.update(slot, with: nodes.outlook(slot), in: &nodes, at: now, into: &events)
         finishHearing(sign, slot, comeback, at: now, into: &events)
         return .fresh
     }

@@ -7,17 +7,17 @@ struct JobKeeper {
 
     /// Whether a node that sends numbered heartbeats keeps its timeouts. As a job it could have none for a month, so one ping by
     /// mistake must not make it one. It becomes a job after a goodbye, or if all levels suspect it and the ping says when runs are due.
-    func staysNode<Model>(_ slot: Int, despite terms: JobTerms, in nodes: NodeTable<Model>) -> Bool {
+    func staysNode(_ slot: Int, despite terms: JobTerms, in nodes: NodeTable) -> Bool {
         let node = nodes[slot]
-        guard node.sendsHeartbeats, nodes.models[slot].expectedGap != nil else { return false }
+        guard node.sendsHeartbeats, nodes[slot].expectedGap != nil else { return false }
         return !terms.hasTiming || !node.state.isSuspected(atLevel: nodes.levelCount - 1)
     }
 
     // MARK: Runs
 
     /// A start is no success, so it ends no suspicion.
-    func start<Model>(
-        _ ping: JobPing, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant,
+    func start(
+        _ ping: JobPing, in nodes: inout NodeTable, clocks: inout SilenceClocks, at now: Instant,
         into events: inout [Event]
     ) {
         guard let slot = nodes.slot(of: ping.key), !nodes[slot].sendsHeartbeats else { return }
@@ -29,15 +29,15 @@ struct JobKeeper {
     }
 
     /// Such a ping changes no verdict. It may end an open run, and with it that run's deadline.
-    func note<Model>(
-        outdated ping: JobPing, _ slot: Int, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks,
+    func note(
+        outdated ping: JobPing, _ slot: Int, in nodes: inout NodeTable, clocks: inout SilenceClocks,
         at now: Instant
     ) {
         change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
         clocks.jobChanged(slot, in: nodes, at: now)
     }
 
-    private func beginWatching<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
+    private func beginWatching(_ slot: Int, in nodes: inout NodeTable, at now: Instant) {
         nodes.beginLife(slot)
         nodes[slot].lastArrival = now.nanoseconds
         nodes[slot].confirmations = max(1, nodes[slot].confirmations)
@@ -47,7 +47,7 @@ struct JobKeeper {
     }
 
     /// A new node becomes a job, because a job that fails from its first run on must be kept until its next one.
-    func fail<Model>(_ slot: Int, _ ping: JobPing, in nodes: inout NodeTable<Model>, at now: Instant) {
+    func fail(_ slot: Int, _ ping: JobPing, in nodes: inout NodeTable, at now: Instant) {
         guard nodes[slot].isJob || nodes[slot].state.phase == .new else { return }
         change(slot, in: &nodes, at: now) { job, time in job.apply(ping, at: time) }
     }
@@ -55,8 +55,8 @@ struct JobKeeper {
     /// The model learns only usual gaps, for policies of the job's group or name.
     /// - Precondition: The ping is not recorded yet.
     /// - Returns: Notices of what the run has shown.
-    func succeed<Model>(
-        _ slot: Int, _ ping: JobPing, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+    func succeed(
+        _ slot: Int, _ ping: JobPing, isHeld: Bool, in nodes: inout NodeTable, clocks: SilenceClocks,
         at now: Instant
     ) -> [Event] {
         let node = nodes[slot]
@@ -72,7 +72,7 @@ struct JobKeeper {
         let isExempt = isHeld || learner.isExempt(slot, in: nodes, silence: gap)
         if keepsModel, isUsual, node.state.isWatched, !hadFailed, !isExempt {
             let arrival = Arrival(gap: gap, step: 1)
-            nodes.observe(arrival, slot, expected: nodes.models[slot].expectedGap)
+            nodes.apply(.observe(arrival), to: slot)
             learner.updateLevels(slot, in: &nodes, after: arrival)
         } else {
             learner.restartSchedule(slot, announcing: 0, in: &nodes)
@@ -94,7 +94,7 @@ struct JobKeeper {
 
     // MARK: Times in which no run counts
 
-    func endPause<Model>(_ pause: Pause, _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
+    func endPause(_ pause: Pause, _ slot: Int, in nodes: inout NodeTable, at now: Instant) {
         guard nodes.followsJob(slot) else { return }
         let start = pause.began.map(nodes.wallTime) ?? .min
         let timeout = JobTimeout(slot, 0, in: nodes)?.time ?? JobTimeout.withoutInterval(atLevel: 0)
@@ -104,7 +104,7 @@ struct JobKeeper {
     /// - Parameters:
     ///   - stopped: From when on no detector listened, in Unix nanoseconds.
     ///   - soonest: The instant from which pings can arrive again.
-    func endDowntime<Model>(_ slot: Int, from stopped: Int64, to soonest: Instant, in nodes: inout NodeTable<Model>) {
+    func endDowntime(_ slot: Int, from stopped: Int64, to soonest: Instant, in nodes: inout NodeTable) {
         change(slot, in: &nodes, at: soonest) { job, time in
             job.followClockSetBack(to: time)
             let listeningAgain = time.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
@@ -113,9 +113,7 @@ struct JobKeeper {
     }
 
     /// For jobs, a time that the wall clock skips is a downtime, as after the machine was suspended.
-    func setWallOffset<Model>(
-        _ offset: Int64, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant
-    ) {
+    func setWallOffset(_ offset: Int64, in nodes: inout NodeTable, clocks: inout SilenceClocks, at now: Instant) {
         let before = nodes.wallTime(of: now)
         nodes.settings.wallOffset = offset
         guard nodes.wallTime(of: now).subtractingSaturated(before).magnitude > 1_000_000_000 else { return }
@@ -128,13 +126,13 @@ struct JobKeeper {
     // MARK: The job of a node
 
     /// Makes the node a job that has only the terms of the configuration.
-    func beginJob<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
+    func beginJob(_ slot: Int, in nodes: inout NodeTable, at now: Instant) {
         change(slot, in: &nodes, at: now) { _, _ in }
     }
 
     /// Applies the configuration to a job, or to an expected node that it makes one: a job that never ran is missed too.
     /// - Returns: Whether the job has changed.
-    func configure<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) -> Bool {
+    func configure(_ slot: Int, in nodes: inout NodeTable, at now: Instant) -> Bool {
         let isAwaited = nodes[slot].state == NodeState() && nodes[slot].flags.contains(.kept)
         guard nodes[slot].isJob || isAwaited && configuredTerms(slot, in: nodes).hasTiming else { return false }
         let before = nodes.coldStates[slot].job
@@ -143,8 +141,8 @@ struct JobKeeper {
     }
 
     /// Ends the suspicion of a late job if a longer grace or limit has given it more time.
-    func retractSuspicion<Model>(
-        _ slot: Int, formerTerms: JobTerms?, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks,
+    func retractSuspicion(
+        _ slot: Int, formerTerms: JobTerms?, in nodes: inout NodeTable, clocks: inout SilenceClocks,
         at now: Instant, into events: inout [Event]
     ) {
         guard let former = formerTerms, nodes[slot].state.isSuspectedAnywhere, nodes.followsJob(slot),
@@ -165,8 +163,8 @@ struct JobKeeper {
     }
 
     /// Replaces the job by that of another detector. If that is in no trouble, this ends all suspicions.
-    func adopt<Model>(
-        _ theirs: SharedJob, _ slot: Int, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant
+    func adopt(
+        _ theirs: SharedJob, _ slot: Int, in nodes: inout NodeTable, clocks: inout SilenceClocks, at now: Instant
     ) {
         let shared = theirs.job
         change(slot, in: &nodes, at: now) { job, _ in job = shared }
@@ -189,19 +187,19 @@ struct JobKeeper {
     }
 
     /// A goodbye ends the open runs of a job, and its failure.
-    static func leave<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
+    static func leave(_ slot: Int, in nodes: inout NodeTable) {
         if nodes[slot].isJob { nodes.coldStates[slot].job?.leave() }
     }
 
     /// The node sends numbered heartbeats from now on.
-    func remove<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
+    func remove(_ slot: Int, in nodes: inout NodeTable) {
         guard nodes[slot].isJob else { return }
         nodes[slot].isJob = false
         nodes.coldStates[slot].job = nil
         nodes.forgetModel(slot)
     }
 
-    private func configuredTerms<Model>(_ slot: Int, in nodes: NodeTable<Model>) -> JobTerms {
+    private func configuredTerms(_ slot: Int, in nodes: NodeTable) -> JobTerms {
         nodes.coldStates[slot].identity.map { nodes.settings.rules.jobs[$0] } ?? JobTerms()
     }
 
@@ -209,8 +207,8 @@ struct JobKeeper {
     /// - Parameter change: Gets the present time in Unix nanoseconds.
     /// - Returns: Whether the model has stayed.
     @discardableResult
-    private func change<Model>(
-        _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant, _ change: (inout Job, Int64) -> Void
+    private func change(
+        _ slot: Int, in nodes: inout NodeTable, at now: Instant, _ change: (inout Job, Int64) -> Void
     ) -> Bool {
         let time = nodes.wallTime(of: now)
         let former = nodes.coldStates[slot].job
@@ -223,7 +221,7 @@ struct JobKeeper {
         nodes[slot].isJob = true
         if let former, former.period == job.period { return true }
         nodes.forgetModel(slot)
-        nodes.models[slot].begin(announcedInterval: job.period ?? 0)
+        nodes.apply(.begin(announcedInterval: job.period ?? 0), to: slot)
         if nodes[slot].state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
         return false
     }

@@ -16,7 +16,7 @@ struct JobTimeout {
     private var bound: TimeoutBound?
 
     /// Nil if the node is no job.
-    @inline(never) init?<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) {
+    @inline(never) init?(_ slot: Int, _ level: Int, in nodes: NodeTable) {
         guard let job = nodes.job(slot) else { return nil }
         func timeoutOfPolicy(_ level: Int) -> Int64? {
             nodes.timeoutOfPolicy(slot, level)?.addingSaturated(job.postponement)
@@ -87,7 +87,7 @@ struct JobTimeout {
 
 extension Allowance {
     /// All that the clock of a node needs of its job: a deadline, and the cause of the verdict. Nil if no job decides.
-    init?<Model>(ofJob slot: Int, _ level: Int, in nodes: NodeTable<Model>) {
+    init?(ofJob slot: Int, _ level: Int, in nodes: NodeTable) {
         // A job reports a failure only once. If it was paused then, the failure takes effect when the pause ends.
         if level == 0, !nodes[slot].state.isSuspected(atLevel: 0), nodes.hasFailedJob(slot) {
             self.init(time: .zero, cause: .failureReported)

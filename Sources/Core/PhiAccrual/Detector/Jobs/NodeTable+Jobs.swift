@@ -37,7 +37,7 @@ extension NodeTable {
     /// When a node that times out at `due` should have been heard, in nanoseconds. A hung run may time out before the next run is
     /// due. No other node can have been heard since that future instant, so the job's last ping stands for it.
     func expectedArrival(_ slot: Int, timingOutAt due: Int64) -> Int64 {
-        let expected = self[slot].lastArrival.addingSaturated(models[slot].expectedGap ?? 0)
+        let expected = self[slot].lastArrival.addingSaturated(self[slot].expectedGap ?? 0)
         return self[slot].isJob && expected > due ? self[slot].lastArrival : expected
     }
 

@@ -3,7 +3,7 @@ import PhiBinaryCoding
 // How a job comes back from a persisted node, from a checkpoint, and from another detector.
 
 extension JobKeeper {
-    func restore<Model>(_ slot: Int, from saved: SavedNode<Model>, in nodes: inout NodeTable<Model>) {
+    func restore(_ slot: Int, from saved: SavedNode, in nodes: inout NodeTable) {
         guard let job = saved.coldState.job else { return }
         nodes[slot].isJob = true
         nodes.coldStates[slot].job = job
@@ -16,9 +16,9 @@ extension JobKeeper {
     ///   - observedUntil: The earlier run listened at least until then.
     ///   - soonest: The instant by which nodes can have reconnected.
     /// - Returns: When the job ran last; nil if the node's allowance is not that of a job.
-    func resume<Model>(
+    func resume(
         _ slot: Int, _ countdown: Countdown, of stored: WatchedNode, stopped: Instant, observedUntil: Instant,
-        soonest: Instant, in nodes: inout NodeTable<Model>
+        soonest: Instant, in nodes: inout NodeTable
     ) -> Instant? {
         guard nodes[slot].isJob else { return nil }
         let wallTime = countdown.wallTime ?? nodes.wallTime(of: stopped)
@@ -38,7 +38,7 @@ extension JobKeeper {
     }
 
     /// A restored clock has the time that a node had left. That of a job follows the job's own deadline instead.
-    func restoreDeadline<Model>(_ slot: Int, in nodes: NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant) {
+    func restoreDeadline(_ slot: Int, in nodes: NodeTable, clocks: inout SilenceClocks, at now: Instant) {
         if nodes[slot].isJob { clocks.jobChanged(slot, in: nodes, at: now) }
     }
 }

@@ -68,7 +68,7 @@ struct Displacement: Sendable {
 
 extension Displacement {
     /// The node that gives its place to a new one; nil if none may now. Nodes that are trusted, expected, paused, or held keep theirs.
-    mutating func nextSlot<Model>(in nodes: NodeTable<Model>, clocks: SilenceClocks, at now: Instant) -> Int? {
+    mutating func nextSlot(in nodes: NodeTable, clocks: SilenceClocks, at now: Instant) -> Int? {
         func candidate(_ slot: Int) -> Candidate? {
             guard let found = Self.candidate(slot, in: nodes, at: now.nanoseconds) else { return nil }
             return clocks[slot].heldUntil == nil ? found : nil
@@ -80,7 +80,7 @@ extension Displacement {
         return nil
     }
 
-    @inline(__always) private static func candidate<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Int64)
+    @inline(__always) private static func candidate(_ slot: Int, in nodes: NodeTable, at now: Int64)
         -> Candidate?
     {
         guard slot < nodes.slots.count, nodes.isInUse(slot), !nodes.isExpected(slot), !nodes[slot].isPaused
@@ -92,7 +92,7 @@ extension Displacement {
         case .left: rank = node.state.isSuspectedAnywhere ? .suspected : .left
         case .learning, .trusted:
             guard
-                now.subtractingSaturated(node.lastArrival) >= shortestAbsence(interval: nodes.models[slot].expectedGap)
+                now.subtractingSaturated(node.lastArrival) >= shortestAbsence(interval: nodes[slot].expectedGap)
             else { return nil }
             if node.state.phase == .learning {
                 rank = .hardlyHeard

@@ -5,14 +5,12 @@ enum GroupLimit {
     static let count = 1024
 }
 
-/// The groups of nodes: their names, their members, what each group learned, and when it was last heard.
+/// The groups of nodes: their names, their members, and when each group was last heard. `Models` has what it has learned.
 ///
 /// Group 0 has no name. It is for nodes whose group is not known yet, and for groups beyond the limit.
-struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
+struct GroupTable: Sendable {
     static var limit: Int { GroupLimit.count }
 
-    private let fresh: [State]  // the initial state of a group; in an array, since it is large
-    private var states: [State]
     private(set) var names = [""]
     private var numbers: [String: UInt16] = [:]
     private var members: [[Int32]] = [[]]  // slots
@@ -21,21 +19,12 @@ struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
     private(set) var lateness = [DurationHistogram()]
     private var memberIndices: [Int32] = []  // per slot: the index in its group's members; −1 if it is in no group
 
-    init(fresh state: State) {
-        fresh = [state]
-        states = fresh
-    }
+    init() {}
 
     var numbersInUse: Range<UInt16> { 0..<UInt16(names.count) }
 
-    /// What the nodes of a group learned together.
-    @inline(__always) subscript(number: UInt16) -> State {
-        @inline(__always) _read { yield states[Int(number)] }
-        @inline(__always) _modify { yield &states[Int(number)] }
-    }
-
     /// Gives a new group the number of one without members, if it would not fit otherwise: of several, that of the group that was
-    /// heard longest ago. What that one learned is lost.
+    /// heard longest ago.
     ///
     /// - Parameter isInUse: Whether a group is needed although it has no members.
     /// - Returns: The number; nil if none changed hands.
@@ -44,7 +33,7 @@ struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
         let empty = numbersInUse.dropFirst().filter { members[Int($0)].isEmpty && !isInUse($0) }
         guard let number = empty.min(by: { lastArrivals[Int($0)] < lastArrivals[Int($1)] }) else { return nil }
         numbers[names[Int(number)]] = nil
-        (states[Int(number)], lastArrivals[Int(number)]) = (fresh[0], .min)
+        lastArrivals[Int(number)] = .min
         lateness[Int(number)] = DurationHistogram()
         (numbers[name], names[Int(number)]) = (number, name)
         return number
@@ -57,7 +46,6 @@ struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
         let number = UInt16(names.count)
         numbers[name] = number
         names.append(name)
-        states += fresh
         members.append([])
         lastArrivals.append(.min)
         lateness.append(DurationHistogram())
@@ -78,11 +66,6 @@ struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
     mutating func join(_ slot: Int, _ number: UInt16) {
         memberIndices[slot] = Int32(members[Int(number)].count)
         members[Int(number)].append(Int32(slot))
-    }
-
-    /// Replaces what the nodes of a group learned together.
-    mutating func restore(_ state: State, of number: UInt16) {
-        states[Int(number)] = state
     }
 
     /// - Precondition: The slot is in this group.
@@ -115,24 +98,26 @@ struct GroupTable<State: BinaryCodable & Sendable>: Sendable {
 }
 
 /// Everything but the members, whose slots the table of nodes must know first.
-extension GroupTable: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
-        writer.write(fresh[0])
+extension GroupTable {
+    /// Also writes what each group has learned.
+    func write(with models: any Models, to writer: inout BinaryWriter) {
+        models.writeGroup(nil, to: &writer)
         writer.write(UInt32(names.count))
         for group in names.indices {
             writer.write(names[group])
-            writer.write(states[group])
+            models.writeGroup(UInt16(group), to: &writer)
             writer.write(lastArrivals[group])
         }
     }
 
-    init(from reader: inout BinaryReader) throws(CorruptData) {
-        self.init(fresh: try reader.state())
-        (names, states, members, lastArrivals) = ([], [], [], [])
+    /// - Parameter models: They get what each group has learned.
+    init(from reader: inout BinaryReader, into models: inout any Models) throws(CorruptData) {
+        try models.readGroup(nil, from: &reader)
+        (names, members, lastArrivals) = ([], [], [])
         for number in 0..<(try reader.integer(UInt32.self, in: 1...UInt32(Self.limit))) {
             let name = try reader.text()
             names.append(name)
-            states.append(try reader.state())
+            try models.readGroup(UInt16(number), from: &reader)
             members.append([])
             lastArrivals.append(try reader.integer())
             guard number > 0 else { continue }

@@ -39,12 +39,24 @@ struct LevelTable<Value: Sendable>: Sendable {
     @inline(__always) mutating func withMutableRow<Result>(
         _ row: Int, _ body: (inout MutableSpan<Value>) -> Result
     ) -> Result {
-        let indices = indices(of: row)
-        var all = values.mutableSpan
-        var own = all._mutatingExtracting(indices)
-        return body(&own)
+        values.withMutableSpan(indices(of: row), body)
     }
+
+    func row(_ row: Int) -> [Value] { Array(values[indices(of: row)]) }
 
     /// Prefetches the values of a row.
     @inline(__always) func prefetch(_ row: Int) { values.prefetch(indices(of: row)) }
+}
+
+extension Array {
+    /// Lets a function change some elements in place. A span has no official method that gives a mutable part of it.
+    @inline(always) mutating func withMutableSpan<Result>(
+        _ indices: Range<Int>, _ body: (inout MutableSpan<Element>) -> Result
+    ) -> Result {
+        withUnsafeMutableBufferPointer { elements in
+            let part = elements.extracting(indices)
+            var span = part.mutableSpan
+            return body(&span)
+        }
+    }
 }

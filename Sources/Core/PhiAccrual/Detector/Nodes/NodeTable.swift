@@ -1,11 +1,11 @@
 import PhiBinaryCoding
 
-/// The nodes that a detector watches: which slot a key has, which slots are free, which group each node is in, and where
-/// the state of a slot and a level lies. Nothing else decides any of these.
+/// The nodes that a detector watches: which slot a key has, which slots are free, and which group and plan each node has. Nothing else
+/// decides any of these.
 ///
-/// A slot is an index into dense arrays: a record that every heartbeat reads and writes, a model, state that is rarely
-/// needed, and state per level. `Detector` changes them in place. Only this table adds and frees slots.
-struct NodeTable<Model: ArrivalModel>: Sendable {
+/// A slot is an index into dense arrays: a record that every heartbeat reads and writes, a model with its levels, and state that is
+/// rarely needed. Only this table adds and frees slots. Models change only through it, so a record always has the gap that its model expects.
+struct NodeTable: Sendable {
     let levelCount: Int
     /// The highest life of a node that was forgotten. New nodes begin above it, so that the life of a name never decreases.
     private(set) var highestFormerLife: UInt32 = 0
@@ -14,37 +14,35 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private var vacant: [Int] = []  // the next one to use is last
     private var end = 0  // the slots from here on are free
     private var records: [WatchedNode] = []
-    private var levelStates: LevelTable<Model.LevelState>
-    var models = SlotArray<Model>()
+    private(set) var models: any Models
     var coldStates = SlotArray<NodeColdState>()
     var sharedNames = SharedNames()
     var carriers = CarrierTable()
-    private(set) var groups: GroupTable<Model.GroupState>
-    // Last, because its size depends on the model: code that is not specialised finds what comes before without looking up
-    // the layout at each call.
-    var settings: NodeSettings<Model>
+    private(set) var groups: GroupTable
+    var settings: NodeSettings
 
-    /// - Parameter groups: Nil before any node of any group was heard.
-    init(_ configuration: DetectorConfiguration<Model>, groups: GroupTable<Model.GroupState>? = nil) {
+    init(_ configuration: DetectorConfiguration) {
+        self.init(configuration, groups: GroupTable(), models: configuration.makeModels())
+    }
+
+    /// - Parameter models: They have the state of these groups, and no nodes.
+    init(_ configuration: DetectorConfiguration, groups: GroupTable, models: any Models) {
         levelCount = configuration.policies.levels.count
         capacity = configuration.capacity
         keys = KeyTable(seed: configuration.seed)
-        levelStates = LevelTable(levels: levelCount)
-        self.groups = groups ?? GroupTable(fresh: Model.makeGroupState(configuration.model))
-        settings = NodeSettings(configuration, groups: self.groups.names)
+        self.groups = groups
+        self.models = models
+        settings = NodeSettings(configuration, groups: groups.names)
+        settings.introduce(settings.plans.unnamed, to: &self.models)
     }
 
-    private var parameters: Model.Parameters { settings.configuration.model }
-
-    // A function that does not change the table is inlined, or the table would be copied for the call.
-
     /// Number of nodes.
-    @inline(__always) var count: Int { keys.count }
-    @inline(__always) var isFull: Bool { count >= capacity }
+    var count: Int { keys.count }
+    var isFull: Bool { count >= capacity }
     /// All slots, with those that are free.
-    @inline(__always) var slots: Range<Int> { records.indices }
+    var slots: Range<Int> { records.indices }
 
-    @inline(__always) func slot(of key: NodeKey) -> Int? { keys[key.rawValue] }
+    func slot(of key: NodeKey) -> Int? { keys[key.rawValue] }
     /// The slots with nodes among at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
     func page(from cursor: Int, limit: Int) -> (slots: [Int], next: Int?) {
         let first = min(max(0, cursor), slots.count)  // slots may have been removed since the last page
@@ -52,15 +50,15 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         return ((first..<end).filter(isInUse), end < slots.count ? end : nil)
     }
     /// A free slot has the key 0, which a node may have too. No other key needs a look-up, which would miss the cache.
-    @inline(__always) func isInUse(_ slot: Int) -> Bool { records[slot].key != 0 || keys[0] == slot }
+    func isInUse(_ slot: Int) -> Bool { records[slot].key != 0 || keys[0] == slot }
 
     @inline(__always) subscript(slot: Int) -> WatchedNode {
         @inline(__always) _read { yield records[slot] }
         @inline(__always) _modify { yield &records[slot] }
     }
-    @inline(__always) subscript(slot: Int, level: Int) -> Model.LevelState {
-        @inline(__always) _read { yield levelStates[slot, level] }
-        @inline(__always) _modify { yield &levelStates[slot, level] }
+
+    func place(of slot: Int) -> ModelPlace {
+        ModelPlace(slot: slot, plan: records[slot].plan, group: records[slot].group)
     }
 
     // MARK: Slots
@@ -71,38 +69,28 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// - Precondition: The key is unknown.
     /// - Returns: Nil if the table is full.
     mutating func add(_ key: NodeKey) -> Int? {
+        assert(keys[key.rawValue] == nil, "a key has one slot")
         guard !isFull else { return nil }
-        let plan = settings.retainPlan(for: nil)
-        let thresholds = settings.thresholds
-        let slot: Int
+        let slot = vacant.popLast() ?? slots.count
         var record = WatchedNode(key: key)
-        record.plan = plan
-        if let free = vacant.popLast() {
-            slot = free
-            records[slot] = record
-            levelStates.setRow(slot) { Model.levelState(of: thresholds[Int(plan), $0]) }
-        } else {
-            slot = slots.count
-            append(record, Model(parameters), NodeColdState()) {
-                Model.levelState(of: thresholds[Int(plan), $0])
-            }
-        }
+        record.plan = retainPlan(for: nil)
+        fill(slot, with: record, NodeColdState())
         end = max(end, slot + 1)
         groups.join(slot, 0)
         keys.insert(key.rawValue, slot: slot)
+        assert(vacant.count + count == slots.count, "each slot is either free or in use")
         return slot
     }
 
     /// Forgets the node. A later node gets its slot.
     mutating func free(_ slot: Int) {
+        assert(isInUse(slot), "a slot is freed once")
         noteFormerLife(coldStates[slot].life)
         settings.releasePlan(records[slot].plan)
         keys.remove(records[slot].key)
         groups.leave(slot, records[slot].group)
         carriers.remove(slot)
-        records[slot] = Self.noNode
-        models[slot] = Model(parameters)
-        coldStates[slot] = NodeColdState()
+        fill(slot, with: Self.noNode, NodeColdState())
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
@@ -115,7 +103,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Number of slots from which on memory is given back: less than this is worth no copy.
     static var minReleased: Int { 16_384 }
     /// Whether most slots are free and lie behind all nodes, as after many short-lived nodes.
-    @inline(__always) var hasExcess: Bool { slots.count >= Self.minReleased && end <= slots.count / 4 }
+    var hasExcess: Bool { slots.count >= Self.minReleased && end <= slots.count / 4 }
 
     /// Removes the free slots behind the last node, and gives their memory back. Slots with nodes keep their numbers.
     ///
@@ -123,9 +111,8 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     mutating func releaseExcess() {
         let end = end
         records.release(from: end)
-        models.elements.release(from: end)
+        models.release(from: end)
         coldStates.elements.release(from: end)
-        levelStates.release(from: end)
         groups.release(from: end)
         carriers.release(from: end)
         vacant = vacant.filter { $0 < end }
@@ -134,14 +121,30 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     private static var noNode: WatchedNode { WatchedNode(key: NodeKey(rawValue: 0)) }
 
-    private mutating func append(
-        _ record: WatchedNode, _ model: Model, _ coldState: NodeColdState, _ levelState: (Int) -> Model.LevelState
-    ) {
-        records.appendForRandomAccess(record)
-        models.elements.appendForRandomAccess(model)
-        coldStates.elements.append(coldState)
-        levelStates.appendRow(levelState)
-        groups.appendSlot()
+    /// Gives a slot this state and a new model. The slot may be the one behind the last.
+    private mutating func fill(_ slot: Int, with record: WatchedNode, _ coldState: NodeColdState) {
+        if slot == slots.count {
+            records.appendForRandomAccess(record)
+            coldStates.elements.append(coldState)
+            groups.appendSlot()
+        } else {
+            records[slot] = record
+            coldStates[slot] = coldState
+        }
+        apply(.reset, to: slot)
+    }
+
+    // MARK: Plans
+
+    /// Nodes keep their plans until they are given others.
+    mutating func replace(_ policies: PolicyTable) { settings.replace(policies, in: &models) }
+
+    mutating func retainPlan(for identity: NodeIdentity?) -> UInt32 { settings.retainPlan(for: identity, in: &models) }
+
+    /// - Parameter changedLevels: The levels at which the plan has another policy. They start anew.
+    mutating func move(_ slot: Int, toPlan plan: UInt32, changedLevels: [Int]) {
+        records[slot].plan = plan
+        for level in changedLevels { apply(.resetLevel(level), to: slot) }
     }
 
     // MARK: Groups
@@ -149,31 +152,36 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Makes room for a group with this name, as `GroupTable` says.
     mutating func reassignGroupNumber(to name: String, isInUse: (UInt16) -> Bool) -> UInt16? {
         let number = groups.reassignNumber(to: name, isInUse: isInUse)
-        if number != nil { replace(settings.rules) }
+        if let number { beginGroup(number) }
         return number
     }
 
     private mutating func number(ofGroupNamed name: String) -> UInt16 {
         let count = groups.names.count
         let number = groups.number(named: name)
-        if groups.names.count > count { replace(settings.rules) }
+        if groups.names.count > count { beginGroup(number) }
         return number
+    }
+
+    private mutating func beginGroup(_ number: UInt16) {
+        models.resetGroup(number)
+        replace(settings.rules)
     }
 
     mutating func replace(_ rules: RuleTable) { settings.replace(rules, groups: groups.names) }
 
     /// Number of the slots of a group, or of all slots, with those that are free.
-    @inline(__always) func slotCount(in scope: ActiveHolds.Scope) -> Int {
+    func slotCount(in scope: ActiveHolds.Scope) -> Int {
         guard let scope else { return slots.count }
         return groups.memberCount(of: scope)
     }
-    @inline(__always) func slot(_ index: Int, in scope: ActiveHolds.Scope) -> Int {
+    func slot(_ index: Int, in scope: ActiveHolds.Scope) -> Int {
         guard let scope else { return index }
         return groups.member(index, of: scope)
     }
     func name(of scope: ActiveHolds.Scope) -> String? { scope.map { groups.names[Int($0)] } }
     /// The group and the carrier by which holds can cover the node.
-    @inline(__always) func scopes(of slot: Int) -> ActiveHolds.ScopesOfNode {
+    func scopes(of slot: Int) -> ActiveHolds.ScopesOfNode {
         ActiveHolds.ScopesOfNode(group: records[slot].group, carrier: carriers.number(of: slot))
     }
 
@@ -185,11 +193,12 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records[slot].group = number
     }
 
+    /// Reads what a group has learned.
     /// - Parameter name: Empty for group 0.
     /// - Returns: The group's number.
-    mutating func restore(_ state: Model.GroupState, ofGroupNamed name: String) -> UInt16 {
+    mutating func readGroup(named name: String, from reader: inout BinaryReader) throws(CorruptData) -> UInt16 {
         let number = name.isEmpty ? 0 : number(ofGroupNamed: name)
-        groups.restore(state, of: number)
+        try models.readGroup(number, from: &reader)
         return number
     }
 
@@ -214,57 +223,41 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     // MARK: Learning
 
-    /// The node's model and its group learn a gap.
-    /// - Parameter expected: The model's expected gap.
-    @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int, expected: Int64?) {
-        let group = records[slot].group
+    /// The node's model and its group learn a gap, and the node's levels get new timeouts.
+    @inline(always) mutating func learn(_ arrival: Arrival, _ slot: Int, timestampUncertainty: Nanoseconds) -> Outlook {
+        noteLateness(of: arrival, slot)
+        let outlook = models.learn(arrival, at: place(of: slot), timestampUncertainty: timestampUncertainty)
+        records[slot].expectedGap = outlook.expectedGap
+        return outlook
+    }
+
+    @discardableResult
+    mutating func apply(_ step: ModelStep, to slot: Int) -> Outlook {
+        if case .observe(let arrival) = step { noteLateness(of: arrival, slot) }
+        let outlook = models.apply(step, at: place(of: slot))
+        records[slot].expectedGap = outlook.expectedGap
+        return outlook
+    }
+
+    /// Notes for people and for metrics how much later than expected a heartbeat has come.
+    @inline(always) private mutating func noteLateness(of arrival: Arrival, _ slot: Int) {
+        assert(records[slot].expectedGap == outlook(slot).expectedGap, "a record has the gap that its model expects")
+        guard let expected = records[slot].expectedGap else { return }
         records[slot].recentGaps.append(arrival.gap, expected: expected)
-        if let expected {
-            let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
-            groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: group)
-        }
-        models[slot].observe(arrival, in: &groups[group])
-    }
-
-    mutating func noteSharedSilence(_ arrival: Arrival, _ slot: Int) {
-        models[slot].noteSharedSilence(arrival, in: &groups[records[slot].group])
-    }
-
-    /// Updates the state of all levels of a node.
-    /// - Parameter arrival: What was observed; nil after `begin`, and when a policy was changed.
-    @inline(__always) mutating func updateLevels(
-        _ slot: Int, after arrival: Arrival?, timestampUncertainty: Int64
-    ) {
-        let node = records[slot]
-        Self.update(
-            &models[slot], &levelStates, slot, under: &settings.thresholds, Int(node.plan), after: arrival,
-            timestampUncertainty: timestampUncertainty, in: &groups[node.group])
+        let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
+        groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: records[slot].group)
     }
 
     /// The node learns anew.
     mutating func forgetModel(_ slot: Int) {
-        models[slot] = Model(parameters)
-        for level in 0..<levelCount { resetLevel(slot, level) }
-        (records[slot].announcedInterval, records[slot].recentGaps) = (.zero, RecentGaps())
+        apply(.reset, to: slot)
+        records[slot].announcedInterval = .zero
+        records[slot].recentGaps = RecentGaps()
     }
 
-    mutating func resetLevel(_ slot: Int, _ level: Int) {
-        levelStates[slot, level] = Model.levelState(of: threshold(slot, level))
-    }
-
-    /// Static, so that the spans do not block changes of other parts of the table.
-    @inline(__always) private static func update(
-        _ model: inout Model, _ levelStates: inout LevelTable<Model.LevelState>, _ slot: Int,
-        under thresholds: inout LevelTable<Model.Threshold>, _ plan: Int, after arrival: Arrival?,
-        timestampUncertainty: Int64, in group: inout Model.GroupState
-    ) {
-        thresholds.withRow(plan) { thresholds in
-            levelStates.withMutableRow(slot) { own in
-                model.updateLevels(
-                    thresholds, &own, after: arrival, timestampUncertainty: timestampUncertainty,
-                    in: &group)
-            }
-        }
+    /// The same as `ArrivalModel.isPhiSurelyBelowOne`.
+    mutating func isPhiSurelyBelowOne(_ slot: Int, after silence: Nanoseconds) -> Bool {
+        models.isPhiSurelyBelowOne(slot, after: silence)
     }
 
     // MARK: Prefetching
@@ -275,8 +268,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Prefetches what a heartbeat of a node changes.
     @inline(__always) func prefetch(_ slot: Int) {
         records.prefetch(slot)
-        models.elements.prefetch(slot)
-        levelStates.prefetch(slot)
+        models.prefetch(slot)
     }
 
     // MARK: Checkpoints
@@ -286,23 +278,25 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         keys[record.key] == nil && Int(record.group) < groups.names.count && !isFull
     }
 
-    /// Adds the next slot of a checkpoint, with its node.
+    /// Adds the next slot of a checkpoint, with its node. Read the node's model next.
     ///
     /// - Precondition: `canRestore` is true of the record.
-    mutating func restore(
-        _ record: WatchedNode, _ model: Model, _ coldState: NodeColdState, _ levels: [Model.LevelState]
-    ) {
+    mutating func restore(_ record: WatchedNode, _ coldState: NodeColdState) {
         var record = record
-        record.plan = settings.retainPlan(for: coldState.identity)
+        record.plan = retainPlan(for: coldState.identity)
         keys.insert(record.key, slot: slots.count)
-        append(record, model, coldState) { levels[$0] }
+        fill(slots.count, with: record, coldState)
         end = slots.count
     }
 
     /// Adds the next slot of a checkpoint, which is free.
-    mutating func restoreVacantSlot() {
-        let thresholds = settings.thresholds
-        append(Self.noNode, Model(parameters), NodeColdState()) { Model.levelState(of: thresholds[0, $0]) }
+    mutating func restoreVacantSlot() { fill(slots.count, with: Self.noNode, NodeColdState()) }
+
+    /// The same as `Models.read`.
+    mutating func readModel(_ slot: Int, from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
+        let levels = try models.read(at: place(of: slot), from: &reader)
+        records[slot].expectedGap = outlook(slot).expectedGap
+        return levels
     }
 
     /// Writes the order of free slots and of members. It determines which slot is used next, and which nodes of a group

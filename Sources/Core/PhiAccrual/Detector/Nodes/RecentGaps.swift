@@ -8,8 +8,7 @@ package struct RecentGaps: Hashable, Sendable {
     private static var microsecond: Int { (1023 + 10) << 2 }
 
     /// Both times are in nanoseconds. Their difference is limited to between 1 µs and an hour.
-    @inline(__always) mutating func append(_ gap: Int64, expected: Int64?) {
-        guard let expected else { return }
+    @inline(__always) mutating func append(_ gap: Int64, expected: Int64) {
         let deviation = gap.subtractingSaturated(expected)
         let magnitude = Int(truncatingIfNeeded: abs(Double(deviation)).bitPattern >> 50) &- Self.microsecond
         bytes = bytes << 8 | UInt128(truncatingIfNeeded: min(127, max(1, magnitude)) | (deviation < 0 ? 128 : 0))

@@ -11,19 +11,22 @@ struct WatchedNode: Sendable {
     /// Fresh heartbeats so far, up to `establishedHeartbeats`. After a restart it keeps at most `requiredConfirmations`.
     var confirmations: UInt8 = 0
     var flags = Flags()
-    /// The interval that its newest heartbeat announced, in nanoseconds; 0 if none.
-    var announcedInterval = ShortFloat.zero
+    /// The interval that its newest heartbeat announced; zero if none.
+    var announcedInterval = ShortTimeSpan.zero
     /// How much later than expected the sender sent its newest heartbeat, by its own clock.
     var senderLate: Int64?  // ns
     /// Whether `NodeColdState` has a job.
     var isJob = false
     /// Number of the group that it learns with. Only `NodeTable` changes it.
     var group: UInt16 = 0
-    /// Number of its set of effective policies.
+    /// Number of its set of effective policies. Only `NodeTable` changes it.
     var plan: UInt32 = 0
     var missing: Int64 = 0
     var incarnation: UInt32 = 0
     var sequence: UInt32 = 0
+    /// When its model expects the next heartbeat; nil while the interval is unknown. `NodeTable` copies it here after each change of
+    /// the model, because many rules read it. It is not stored.
+    var expectedGap: Nanoseconds?
     var recentGaps = RecentGaps()
 
     /// Rare conditions. A flag points to more state elsewhere, or to an extra step.
@@ -126,7 +129,8 @@ struct WatchedNode: Sendable {
         let age = Float(sequence) * announcedInterval.value
         // Some senders repeat a heartbeat with a new send time. No program is restarted and connected so quickly.
         let shortestRestart = second / 100
-        return age < Float(second) && (shortestRestart...second).contains(sent.subtractingSaturated(lastSent))
+        return age < TimeSpan(wholeNanoseconds: second)
+            && (shortestRestart...second).contains(sent.subtractingSaturated(lastSent))
     }
 
     /// Whether a report of a failure counts, although its number does not follow the newest one. A prober may have been away for
@@ -142,7 +146,7 @@ struct WatchedNode: Sendable {
     /// Whether a prober has another period now. Its numbers then say nothing about the order.
     func isRenumbered(by message: Heartbeat) -> Bool {
         isProbed(by: message) && message.announcedInterval > 0 && announcedInterval != .zero
-            && ShortFloat(Float(message.announcedInterval)) != announcedInterval
+            && ShortTimeSpan(message.announcedInterval) != announcedInterval
     }
 
     /// Whether this is the next heartbeat of an established and trusted node without any rare condition, and announces nothing new.
@@ -154,7 +158,7 @@ struct WatchedNode: Sendable {
             return false
         }
         guard heartbeat.incarnation == incarnation, heartbeat.sequence == sequence &+ 1 else { return false }
-        return ShortFloat(Float(heartbeat.announcedInterval)) == announcedInterval
+        return ShortTimeSpan(heartbeat.announcedInterval) == announcedInterval
     }
 
     /// Whether a heartbeat ends the first gap of a young node far too soon. The one before was then sent earlier, and repeated when the

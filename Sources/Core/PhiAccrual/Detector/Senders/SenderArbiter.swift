@@ -108,7 +108,7 @@ extension NodeTable {
     /// Compares a heartbeat with those that were accepted.
     @inline(__always) func order(of heartbeat: Heartbeat, _ slot: Int) -> HeartbeatOutcome {
         let order = self[slot].order(
-            heartbeat, expectedInterval: models[slot].expectedGap ?? heartbeat.announcedInterval)
+            heartbeat, expectedInterval: self[slot].expectedGap ?? heartbeat.announcedInterval)
         guard order == .fresh, heartbeat.report != .failed, heartbeat.incarnation != self[slot].incarnation else {
             return order
         }
@@ -123,7 +123,7 @@ extension NodeTable {
         _ heartbeat: Heartbeat, _ order: HeartbeatOutcome, _ slot: Int, at now: Instant, into events: inout [Event]
     ) -> SenderArbiter.Decision.Action {
         let node = self[slot]
-        let interval = models[slot].expectedGap ?? heartbeat.announcedInterval
+        let interval = self[slot].expectedGap ?? heartbeat.announcedInterval
         let decision = coldStates[slot].senders.judge(heartbeat, order, of: node, interval: interval, at: now)
         if decision.action != .repetition { self[slot].flags.insert(.contended) }
         if let shared = decision.sharedName {

@@ -1,9 +1,9 @@
 /// What a detector begins with.
-package struct DetectorConfiguration<Model: ArrivalModel>: Sendable {
+package struct DetectorConfiguration: Sendable {
     /// Between one and eight levels, from the least certain to the most certain, and the overrides for groups and
     /// nodes.
     package var policies: PolicyTable
-    package var model: Model.Parameters
+    package var model: DetectorSpec
     package var rules = RuleTable()
     /// Maximum number of nodes. A further node takes the place of one that left, that was hardly heard, or that has been suspected
     /// for long. It is refused while all others are needed.
@@ -13,8 +13,9 @@ package struct DetectorConfiguration<Model: ArrivalModel>: Sendable {
     package var seed: UInt64
     /// What turns an instant into Unix nanoseconds. Only jobs need it.
     package var wallOffset: Int64 = 0
+
     package init(
-        levels: [Level], model: Model.Parameters, retention: Int64? = nil, capacity: Int = 1_000_000,
+        levels: [Level], model: DetectorSpec, retention: Int64? = nil, capacity: Int = 1_000_000,
         seed: UInt64 = 0
     ) {
         precondition((1...Int(Int32.max)).contains(capacity))
@@ -26,12 +27,15 @@ package struct DetectorConfiguration<Model: ArrivalModel>: Sendable {
         self.seed = seed
     }
 
-    /// Why the model refuses its policies; nil if it accepts them.
-    package var refusal: InvalidPolicy? { Self.refusal(of: policies) }
+    /// A table without nodes.
+    func makeModels() -> any Models { model.parameters.makeModels(levels: policies.levels.count) }
 
-    static func refusal(of policies: PolicyTable) -> InvalidPolicy? {
+    /// Why the model refuses its policies; nil if it accepts them.
+    package var refusal: InvalidPolicy? { refusal(of: policies) }
+
+    func refusal(of policies: PolicyTable) -> InvalidPolicy? {
         for policy in policies.allPolicies {
-            if let reason = Model.refusal(of: policy) {
+            if let reason = model.refusal(of: policy) {
                 return InvalidPolicy(policy, refusedBecause: reason)
             }
         }

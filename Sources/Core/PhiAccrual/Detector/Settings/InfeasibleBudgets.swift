@@ -10,11 +10,12 @@ struct InfeasibleBudgets: Sendable {
     private var counts: [Key: Int] = [:]
 
     /// Notes at which levels the node's budget has become infeasible, or feasible again. It runs for each heartbeat.
-    @inline(__always) mutating func update<Model>(
-        _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant, into events: inout [Event]
+    @inline(always) mutating func update(
+        _ slot: Int, with outlook: Outlook, in nodes: inout NodeTable, at now: Instant, into events: inout [Event]
     ) {
+        guard outlook.infeasibleLevels != nodes[slot].infeasibleLevels else { return }
         for level in 0..<nodes.levelCount {
-            let isInfeasible = nodes.models[slot].isBudgetInfeasible(in: nodes[slot, level])
+            let isInfeasible = outlook.infeasibleLevels & 1 << UInt8(level) != 0
             guard isInfeasible != nodes[slot].hasInfeasibleBudget(atLevel: level) else { continue }
             if let notice = change(slot, level, isInfeasible: isInfeasible, in: &nodes, at: now) {
                 events.append(notice)
@@ -24,21 +25,21 @@ struct InfeasibleBudgets: Sendable {
 
     /// The node loses its budgets at these levels, because it is forgotten or gets another group or policy.
     /// - Returns: A notice for each level at which it was the last node that could not meet the budget.
-    mutating func remove<Model>(
-        _ slot: Int, atLevels levels: some Sequence<Int>, in nodes: inout NodeTable<Model>, at now: Instant
+    mutating func remove(
+        _ slot: Int, atLevels levels: some Sequence<Int>, in nodes: inout NodeTable, at now: Instant
     ) -> [Event] {
         guard nodes[slot].infeasibleLevels != 0 else { return [] }
         return levels.compactMap { change(slot, $0, isInfeasible: false, in: &nodes, at: now) }
     }
 
     /// Counts the budgets that a restored node could not meet. They were reported before.
-    mutating func restore<Model>(_ slot: Int, in nodes: NodeTable<Model>) {
+    mutating func restore(_ slot: Int, in nodes: NodeTable) {
         guard nodes[slot].infeasibleLevels != 0 else { return }
         for level in 0..<nodes.levelCount { note(nodes[slot], level, nodes.effectivePolicy(slot, level).policy) }
     }
 
-    @inline(never) private mutating func change<Model>(
-        _ slot: Int, _ level: Int, isInfeasible: Bool, in nodes: inout NodeTable<Model>, at now: Instant
+    @inline(never) private mutating func change(
+        _ slot: Int, _ level: Int, isInfeasible: Bool, in nodes: inout NodeTable, at now: Instant
     ) -> Event? {
         let policy = nodes.effectivePolicy(slot, level)
         let isNews = isInfeasible ? add(&nodes[slot], level, policy.policy) : remove(&nodes[slot], level, policy.policy)
@@ -46,10 +47,7 @@ struct InfeasibleBudgets: Sendable {
         var notice = nodes.notice(isInfeasible ? .budgetInfeasible : .budgetFeasible, slot, at: now)
         notice.level = level
         notice.effectivePolicy = policy
-        if isInfeasible {
-            notice.shortfall = nodes.models[slot].shortfall(
-                of: nodes.threshold(slot, level), in: nodes[slot, level], within: nodes.maximumTimeout(slot, level))
-        }
+        if isInfeasible { notice.shortfall = nodes.adaptiveNode(slot)?.shortfall(atLevel: level) }
         return .notice(notice)
     }
 

@@ -7,18 +7,18 @@ struct Allowance {
     let cause: Evidence.Cause
 
     /// Nil if the node may stay away for ever.
-    static func of<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, after silence: Silence) -> Allowance? {
+    static func of(_ slot: Int, _ level: Int, in nodes: NodeTable, after silence: Silence) -> Allowance? {
         of(slot, level, in: nodes, granted: silence[level].grantedTime, announced: silence.announcedAbsence)
     }
 
     /// - Parameters:
     ///   - granted: The time that was stated for a node without a timeout.
     ///   - announced: The absence that the node's goodbye has announced.
-    static func of<Model>(
-        _ slot: Int, _ level: Int, in nodes: NodeTable<Model>, granted: Duration?, announced: Duration?
+    static func of(
+        _ slot: Int, _ level: Int, in nodes: NodeTable, granted: Duration?, announced: Duration?
     ) -> Allowance? {
         let node = nodes[slot]
-        if let ofJob = Allowance(ofJob: slot, level, in: nodes) { return ofJob }
+        if node.isJob, let ofJob = Allowance(ofJob: slot, level, in: nodes) { return ofJob }
         let isExpected = nodes.isExpected(slot)
         switch node.state.phase {
         case .learning, .trusted:

@@ -16,10 +16,10 @@ package struct QueuedHeartbeats: Hashable, Sendable {
         self.until = until
     }
 
-    func apply<Model>(to clocks: inout SilenceClocks, in table: inout NodeTable<Model>, at now: Instant) {
+    func apply(to clocks: inout SilenceClocks, in table: inout NodeTable, at now: Instant) {
         for slot in nodes.compactMap({ table.slot(of: $0) }) where table[slot].sendsHeartbeats {
             // The gap of a heartbeat that is due by now includes its time in the queue, and is not learned.
-            if table[slot].silence(at: now.nanoseconds) > table.models[slot].expectedGap ?? .max {
+            if table[slot].silence(at: now.nanoseconds) > table[slot].expectedGap ?? .max {
                 table[slot].flags.insert(.exempt)
             }
             let read = clocks.reading(slot, table[slot], at: since)

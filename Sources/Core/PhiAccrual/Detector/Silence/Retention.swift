@@ -8,8 +8,8 @@ enum Retention {
     static var longestWithoutVerdict: Int64 { 366 * 86_400_000_000_000 }  // ns
 
     /// - Parameter lastDeadline: The deadline of the last level.
-    static func end<Model>(
-        of slot: Int, in nodes: NodeTable<Model>, after silence: Silence, lastDeadline: () -> Deadline?
+    static func end(
+        of slot: Int, in nodes: NodeTable, after silence: Silence, lastDeadline: () -> Deadline?
     ) -> Instant {
         let node = nodes[slot]
         // A node that has only announced its name has not become silent.
@@ -18,7 +18,7 @@ enum Retention {
         }
         var start = max(silence.restart?.lastHeard ?? node.arrivedAt, silence.retainedSince)
         if node.state.phase != .left || silence.announcedAbsence != nil, let deadline = lastDeadline() {
-            let interval = nodes.models[slot].expectedGap ?? 0
+            let interval = nodes[slot].expectedGap ?? 0
             let longestTimeout = Int64(saturating: Double(AdaptiveLevel.horizon) * Double(interval))
             start = start + .nanoseconds(max(longestWithoutVerdict, longestTimeout))
             if node.state.isSuspected(atLevel: nodes.levelCount - 1) {

@@ -45,7 +45,7 @@ struct SilenceClocks: Sendable {
     /// When and why a level suspects the node if it stays silent; nil if it may stay away for ever.
     ///
     /// - Parameter now: Time that the detector has ignored after this instant moves no deadline.
-    func deadline<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, at now: Instant = .never) -> Deadline? {
+    func deadline(_ slot: Int, _ level: Int, in nodes: NodeTable, at now: Instant = .never) -> Deadline? {
         let silence = self[slot]
         let facts = silence[level]
         guard let allowance = Allowance.of(slot, level, in: nodes, after: silence) else { return nil }
@@ -60,7 +60,7 @@ struct SilenceClocks: Sendable {
             expiry = grace.end
             cause = .connectionClosed
         } else if let grace = silence.grace, level > 0 {
-            let latest = silence.allowanceStart + .nanoseconds(nodes.maximumTimeout(slot, level) ?? .max)
+            let latest = silence.allowanceStart + .nanoseconds(nodes.grounds(slot, level).maximum ?? .max)
             expiry = max(limit, min(grace.end + grace.length, latest))
         }
         // After a restart of the detector, the clock reads zero when the node has had time to reconnect.
@@ -95,23 +95,23 @@ struct SilenceClocks: Sendable {
     }
 
     /// A shortcut to the expiry of the first level, for each heartbeat. Nil unless the node streams, and nothing has happened to it.
-    @inline(__always) func plainExpiry<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> Instant? {
-        guard clocks[slot].silence.isEmpty, nodes[slot].isPlain, let timeout = nodes.timeoutOfPolicy(slot, 0),
-            timeout < Retention.longestWithoutVerdict
+    /// - Parameter timeout: That of the node's policy at the first level.
+    @inline(always) func plainExpiry(_ slot: Int, _ node: WatchedNode, timeout: Nanoseconds?, at now: Instant)
+        -> Instant?
+    {
+        guard clocks[slot].silence.isEmpty, node.isPlain, let timeout, timeout < Retention.longestWithoutVerdict
         else { return nil }
-        let expiry = Instant(nanoseconds: origin(slot, nodes[slot], at: now).nanoseconds.addingSaturated(timeout))
-        assert(expiry == deadline(slot, 0, in: nodes, at: now)?.expiry, "the shortcut agrees with the rule")
-        return expiry
+        return Instant(nanoseconds: origin(slot, node, at: now).nanoseconds.addingSaturated(timeout))
     }
 
-    func endOfRetention<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> Instant {
+    func endOfRetention(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
         Retention.end(of: slot, in: nodes, after: self[slot]) {
             deadline(slot, nodes.levelCount - 1, in: nodes, at: now)
         }
     }
 
     /// When the state of the node changes next if it stays silent.
-    private func nextChange<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> Instant {
+    private func nextChange(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
         if let pause = nodes.coldStates[slot].pause { return pause.until }
         let end = endOfRetention(slot, in: nodes, at: now)
         let level = nodes[slot].state.firstUnsuspectedLevel
@@ -120,7 +120,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// Each change of a fact ends here.
-    @inline(never) private mutating func arm<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    @inline(never) private mutating func arm(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         wheel.schedule(slot, at: nextChange(slot, in: nodes, at: now).nanoseconds)
     }
 
@@ -137,13 +137,13 @@ struct SilenceClocks: Sendable {
     }
 
     /// Whether a level's time is up, or would be without the node's present pause.
-    func isOverdue<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, at now: Instant) -> Bool {
+    func isOverdue(_ slot: Int, _ level: Int, in nodes: NodeTable, at now: Instant) -> Bool {
         guard let deadline = deadline(slot, level, in: nodes, at: now) else { return false }
         return max(.zero, now - origin(slot, nodes[slot], at: now)) > deadline.limit
     }
 
     /// When the node was last heard, by this detector or in an earlier run. Heartbeats that were too old do not count.
-    func lastHeard<Model>(_ slot: Int, in nodes: NodeTable<Model>) -> Instant {
+    func lastHeard(_ slot: Int, in nodes: NodeTable) -> Instant {
         let node = nodes[slot]
         if node.state.isSuspectedAnywhere, let delayed = nodes.coldStates[slot].suspicions.delayed {
             return Instant(nanoseconds: delayed.lastCounted)
@@ -161,15 +161,18 @@ struct SilenceClocks: Sendable {
     // MARK: What can happen. The node's record has been changed before.
 
     /// A heartbeat or a goodbye begins a new silence.
-    @inline(__always) mutating func heard<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func heard(_ slot: Int, with outlook: Outlook, in nodes: NodeTable, at now: Instant) {
         assert(nodes[slot].arrivedAt == now, "the arrival is recorded first")
         reset(slot, to: now, at: now)
-        guard let expiry = plainExpiry(slot, in: nodes, at: now) else { return arm(slot, in: nodes, at: now) }
+        guard let expiry = plainExpiry(slot, nodes[slot], timeout: outlook.firstTimeout, at: now) else {
+            return arm(slot, in: nodes, at: now)
+        }
+        assert(expiry == deadline(slot, 0, in: nodes, at: now)?.expiry, "the shortcut agrees with the rule")
         wheel.schedule(slot, at: max(expiry, now).nanoseconds)
     }
 
     /// A node that had no deadline must be heard by an instant.
-    mutating func expected<Model>(_ slot: Int, until: Instant, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func expected(_ slot: Int, until: Instant, in nodes: NodeTable, at now: Instant) {
         assert(!nodes[slot].state.isWatched, "a watched node has a timeout")
         self[slot].allowanceStart = reading(slot, nodes[slot], at: now)
         for level in 0..<nodes.levelCount { self[slot][level] = Silence.Level(grantedTime: until - now) }
@@ -177,7 +180,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// A node that has just said goodbye must be back within this time. A watched node is not suspected in it.
-    mutating func away<Model>(_ slot: Int, for time: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func away(_ slot: Int, for time: Duration, in nodes: NodeTable, at now: Instant) {
         let state = nodes[slot].state
         guard !state.isSuspectedAnywhere else { return }
         if state.phase == .left {
@@ -190,7 +193,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// A policy, a rule, a name, or a pause has given the node another allowance or retention. The silence so far still counts.
-    mutating func settingsChanged<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func settingsChanged(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         // No event lies in the past, unless it was due there already.
         let earliest = min(now, armedInstant(of: slot))
         arm(slot, in: nodes, at: now)
@@ -200,7 +203,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// A job keeps to the wall clock, so its allowance counts from its last run. `Job` itself adds the time of excused runs.
-    mutating func jobChanged<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func jobChanged(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         if nodes.followsJob(slot), let lastRun = nodes.lastRun(slot) {
             self[slot].allowanceStart = lastRun - origin(slot, nodes[slot], at: now)
             for level in self[slot].levels.indices { self[slot][level].notBefore = nil }
@@ -208,7 +211,7 @@ struct SilenceClocks: Sendable {
         settingsChanged(slot, in: nodes, at: now)
     }
 
-    mutating func failureReported<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func failureReported(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         self[slot].retainedSince = now
         arm(slot, in: nodes, at: now)
     }
@@ -219,7 +222,7 @@ struct SilenceClocks: Sendable {
     /// Stops the node's clock. Its closed connection is a part of the planned work, and no evidence.
     ///
     /// - Parameter wasPaused: Whether only the end of a pause has changed.
-    mutating func paused<Model>(_ slot: Int, wasPaused: Bool, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func paused(_ slot: Int, wasPaused: Bool, in nodes: NodeTable, at now: Instant) {
         assert(nodes[slot].isPaused)
         if !wasPaused { self[slot].pausedAt = max(.zero, now - origin(slot, nodes[slot], at: now)) }
         self[slot].grace = nil
@@ -228,7 +231,7 @@ struct SilenceClocks: Sendable {
 
     /// Starts the node's clock again. A node that has been away for longer than its allowance needs time to come back, so all levels
     /// begin anew. That happens once in a silence: a window in every night must not hide a node whose timeout is a day.
-    mutating func resumed<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func resumed(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         assert(!nodes[slot].isPaused)
         let silence = self[slot]
         let pausedTime = reading(slot, nodes[slot], at: ignored.firstCounted(from: now)) - silence.pausedAt
@@ -245,21 +248,21 @@ struct SilenceClocks: Sendable {
     }
 
     /// The node's connection has closed, and `ClosingEvidence` takes that as evidence. It never does for a paused node.
-    mutating func closed<Model>(_ slot: Int, grace: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func closed(_ slot: Int, grace: Duration, in nodes: NodeTable, at now: Instant) {
         assert(!nodes[slot].isPaused && grace > .zero)
         self[slot].grace = Silence.Grace(start: max(.zero, reading(slot, nodes[slot], at: now)), length: grace)
         arm(slot, in: nodes, at: now)
     }
 
     /// The closed connection has turned out to be no evidence.
-    mutating func closingExplained<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func closingExplained(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         guard self[slot].grace != nil else { return }
         self[slot].grace = nil
         arm(slot, in: nodes, at: now)
     }
 
     /// Another sender may be the restarted node. It gets the time for its next heartbeat, and the old connection is no evidence.
-    mutating func contended<Model>(_ slot: Int, interval: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func contended(_ slot: Int, interval: Duration, in nodes: NodeTable, at now: Instant) {
         let nextHeartbeat = reading(slot, nodes[slot], at: now) + interval
         self[slot].grace = nil
         for level in 0..<nodes.levelCount where !nodes[slot].state.isSuspected(atLevel: level) {
@@ -270,18 +273,18 @@ struct SilenceClocks: Sendable {
     }
 
     /// A heartbeat may wait in a queue of the service, so the level waits until this reading of the clock.
-    mutating func queued<Model>(_ slot: Int, _ level: Int, end: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func queued(_ slot: Int, _ level: Int, end: Duration, in nodes: NodeTable, at now: Instant) {
         self[slot][level].wait(until: end)
         arm(slot, in: nodes, at: now)
     }
 
-    mutating func held<Model>(_ slot: Int, until: Instant, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func held(_ slot: Int, until: Instant, in nodes: NodeTable, at now: Instant) {
         self[slot].heldUntil = reading(slot, nodes[slot], at: now) + max(.zero, until - now)
         arm(slot, in: nodes, at: now)
     }
 
     /// A hold has ended. The node has time to reconnect, and levels whose time is up by then follow each other by an interval.
-    mutating func released<Model>(_ release: HoldRelease, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func released(_ release: HoldRelease, in nodes: NodeTable, at now: Instant) {
         let slot = release.slot
         let present = reading(slot, nodes[slot], at: now)
         let reconnected = max(present, self[slot].limitingHold(until: present + (release.reconnectsBy - now)))
@@ -307,7 +310,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// Another observer has no newer heartbeat either. If the suspicion waited for that answer, it is due now.
-    mutating func answered<Model>(_ slot: Int, _ answer: PeerAnswer, in nodes: NodeTable<Model>, at now: Instant) {
+    mutating func answered(_ slot: Int, _ answer: PeerAnswer, in nodes: NodeTable, at now: Instant) {
         let node = nodes[slot]
         guard node.state.isWatched, node.incarnation == answer.incarnation, node.sequence == answer.sequence else {
             return
@@ -318,7 +321,7 @@ struct SilenceClocks: Sendable {
         arm(slot, in: nodes, at: now)
     }
 
-    private func isConfirmed<Model>(_ slot: Int, in nodes: NodeTable<Model>) -> Bool {
+    private func isConfirmed(_ slot: Int, in nodes: NodeTable) -> Bool {
         self[slot].peers.agreed(to: nodes.timeout(slot, 0)) >= nodes.rules(slot).confirmations
     }
 
@@ -326,9 +329,7 @@ struct SilenceClocks: Sendable {
     ///
     /// If too few other observers agree, the first level waits for them instead, once, and for at most its timeout. A job does not wait,
     /// because no other observer gets its pings.
-    mutating func expire<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> (
-        level: Int, cause: Evidence.Cause
-    )? {
+    mutating func expire(_ slot: Int, in nodes: NodeTable, at now: Instant) -> (level: Int, cause: Evidence.Cause)? {
         let level = nodes[slot].state.firstUnsuspectedLevel
         guard level < nodes.levelCount, let deadline = deadline(slot, level, in: nodes, at: now),
             deadline.suspicion <= now
@@ -351,9 +352,7 @@ struct SilenceClocks: Sendable {
     }
 
     /// Continues a silence of an earlier run or of a checkpoint of an earlier version, on a clock that reads zero at `zero`.
-    mutating func restored<Model>(
-        _ slot: Int, _ silence: Silence, zero: Instant, expiries: [Instant], in nodes: NodeTable<Model>
-    ) {
+    mutating func restored(_ slot: Int, _ silence: Silence, zero: Instant, expiries: [Instant], in nodes: NodeTable) {
         reset(slot, to: zero, at: .never)
         self.expiries.setRow(slot) { expiries[$0] }
         if silence != Silence() { self[slot] = silence }
@@ -363,10 +362,11 @@ struct SilenceClocks: Sendable {
     // MARK: The wheel
 
     /// The first node whose state changes at or before `now`. It comes up again until its change is made.
-    mutating func firstDue<Model>(at now: Instant, in nodes: NodeTable<Model>) -> (slot: Int, due: Instant)? {
+    mutating func firstDue(at now: Instant, in nodes: NodeTable) -> (slot: Int, due: Instant)? {
         while let slot = wheel.firstDue(at: now.nanoseconds) {
             let due = armedInstant(of: slot)
-            let next = plainExpiry(slot, in: nodes, at: due) ?? nextChange(slot, in: nodes, at: due)
+            let plain = plainExpiry(slot, nodes[slot], timeout: nodes.timeoutOfPolicy(slot, 0), at: due)
+            let next = plain ?? nextChange(slot, in: nodes, at: due)
             if next <= due { return (slot, due) }
             wheel.schedule(slot, at: next.nanoseconds)
         }
@@ -405,9 +405,8 @@ struct SilenceClocks: Sendable {
     }
 
     func stored(_ slot: Int) -> StoredClock {
-        let expiries = expiries.withRow(slot) { row in row.indices.map { row[$0] } }
-        return StoredClock(
-            origin: clocks[slot].origin, armedAt: armedInstant(of: slot), expiries: expiries,
+        StoredClock(
+            origin: clocks[slot].origin, armedAt: armedInstant(of: slot), expiries: expiries.row(slot),
             silence: clocks[slot].silence.first)
     }
 

@@ -9,8 +9,8 @@ struct Comeback {
 
     /// Call it before the heartbeat is learned or recorded.
     /// - Parameter isSameSender: Whether the heartbeat continues the numbers of the one before.
-    @inline(never) init<Model>(
-        _ heartbeat: Heartbeat, _ slot: Int, isSameSender: Bool, in nodes: inout NodeTable<Model>,
+    @inline(never) init(
+        _ heartbeat: Heartbeat, _ slot: Int, isSameSender: Bool, in nodes: inout NodeTable,
         clocks: SilenceClocks,
         at now: Instant
     ) {
@@ -30,9 +30,7 @@ struct Comeback {
     }
 
     /// Changes the verdicts and reports them. Call it after the heartbeat is recorded.
-    @inline(never) func complete<Model>(
-        in nodes: inout NodeTable<Model>, clocks: SilenceClocks, into events: inout [Event]
-    ) {
+    @inline(never) func complete(in nodes: inout NodeTable, clocks: SilenceClocks, into events: inout [Event]) {
         var change = change
         let slot = change.slot
         if change.before.isSuspectedAnywhere {

@@ -39,7 +39,7 @@ extension NodeTable {
     func delayedHeartbeats(including heartbeat: Heartbeat, _ slot: Int, at now: Int64) -> DelayedHeartbeats? {
         let node = self[slot]
         guard !heartbeat.isLeaving, let sent = heartbeat.sent, let lastSent = node.lastSent,
-            let timeout = timeout(slot, 0), let interval = models[slot].expectedGap
+            let timeout = timeout(slot, 0), let interval = self[slot].expectedGap
         else { return nil }
         var delayed =
             coldStates[slot].suspicions.delayed

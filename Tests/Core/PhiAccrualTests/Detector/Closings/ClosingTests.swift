@@ -140,7 +140,7 @@ import Testing
         }
     }
     @Test func `does not get its grace from the interval of its group`() throws {
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: [.suspect(.phi(8))], model: .init())
+        var configuration = Detector.Configuration(levels: [.suspect(.phi(8))], model: .adaptive())
         configuration.rules.all.onClose = .intervals(2)
         var (detector, events) = (Detector(configuration), [Event]())
         for name in ["old", "new"] {
@@ -300,7 +300,7 @@ import Testing
             try Level(name: "suspect", policy: Policy(parsing: "phi=0.5,within=1500ms")),
             try Level(name: "evict", policy: Policy(parsing: "phi=0.6,within=3500ms")),
         ]
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: levels, model: .init())
+        var configuration = Detector.Configuration(levels: levels, model: .adaptive())
         configuration.rules.all.onClose = .intervals(2)
         var (detector, events) = (Detector(configuration), [Event]())
         for second in 0...500 as ClosedRange<Int64> {

@@ -70,7 +70,7 @@ struct `A suspicion that two peers must confirm` {
         var writer = BinaryWriter()
         watch.detector.write(to: &writer)
         var reader = BinaryReader(writer.bytes[...])
-        watch.detector = try Detector(model: .init(), from: &reader)
+        watch.detector = try Detector(model: .normal(), from: &reader)
         #expect(
             answer("c", silence: timeout, at: deadline + 5) == [.change("a", .trusted, .suspected, at: deadline + 5)])
     }

@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test func `does not mistake a node that catches up for a late one`() throws {
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(.price(10))], model: .init()))
+        var detector = Detector(.init(levels: [.suspect(.price(10))], model: .adaptive()))
         var (random, events, sequence, now) = (SplitMix64(seed: 5), [Event](), UInt32(0), Int64(0))
         /// Receives one more heartbeat and returns the timeout after it, in nanoseconds.
         func timeoutAfter(gap: Int64) throws -> Int64 {
@@ -78,7 +78,7 @@ import Testing
         var writer = BinaryWriter()
         watch.detector.write(to: &writer)
         var reader = BinaryReader(writer.bytes)
-        watch.detector = try Detector(model: .init(), from: &reader)
+        watch.detector = try Detector(model: .normal(), from: &reader)
         let now = watch.lastArrival + .milliseconds(100)
         for (number, outcome) in [(100, HeartbeatOutcome.fresh), (101, .coalesced)] as [(UInt32, HeartbeatOutcome)] {
             watch.receive("a", number, at: now)

@@ -7,7 +7,7 @@ import Testing
         throws
     {
         var random = SplitMix64(seed: seed)
-        var plain = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), seed: seed))
+        var plain = Detector(.init(levels: Level.standard, model: .adaptive(), seed: seed))
         var (expected, events, steps): ([Event], [Event], Int) = ([], [], 0)
         let keys = (0..<50).map { NodeKey(rawValue: $0) }
         for key in keys {

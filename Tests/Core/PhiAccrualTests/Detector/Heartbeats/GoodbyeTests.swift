@@ -108,7 +108,7 @@ import Testing
     @Test func `is forgotten after a year and the retention time if no level suspects it`() throws {
         let policy = try Policy(parsing: "phi=1000000,within=never")
         let identity = try NodeIdentity(group: "lab", name: "a")
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(policy)], model: .init(), retention: .hours(1)))
+        var detector = Detector(.init(levels: [.suspect(policy)], model: .adaptive(), retention: .hours(1)))
         var events: [Event] = []
         detector.announce(identity, key: .named("a"), at: Instant(nanoseconds: 0), into: &events)
         for sequence in 0..<5 as Range<UInt32> {

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct `A detector with uncertain timestamps` {
     @Test func `adds the uncertainty to the timeout of a known incarnation and of a new one`() {
-        var detector = Detector<AdaptiveModel>(.init(levels: [.suspect(.price(1))], model: .init()))
+        var detector = Detector(.init(levels: [.suspect(.price(1))], model: .adaptive()))
         var events: [Event] = []
         var now: Int64 = 0
         func beat(_ sequence: UInt32, incarnation: UInt32) {

@@ -102,8 +102,8 @@ import Testing
         #expect(live(30, down: 20, isLeaving: true) == (1, 0))
     }
     @Test func `uses the interval that the new process announces`() throws {
-        var detector = Detector<AdaptiveModel>(
-            .init(levels: Level.standard(for: .adaptive(.init())), model: .init()))
+        var detector = Detector(
+            .init(levels: Level.standard(for: .adaptive(.init())), model: .adaptive()))
         var events: [Event] = []
         func receive(_ number: Int64, _ incarnation: UInt32, every interval: Int64, at now: Int64) {
             let heartbeat = Heartbeat(

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct `A heartbeat that a node repeats for a new subscriber` {
     private struct Observer {
-        var detector = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
+        var detector = Detector(.init(levels: Level.standard, model: .adaptive()))
         var events: [Event] = []
         var deadline: Instant? { detector.deadline(of: .named("n"), level: 0) }
         var alarms: [Emitted] {

@@ -7,7 +7,7 @@ import Testing
 @Suite struct `The short way of a heartbeat` {
     /// A detector of the default model that may take the short way, or may not.
     private struct Way {
-        var detector: Detector<AdaptiveModel>
+        var detector: Detector
         let isShort: Bool
         var events: [Event] = []
         var shortened = 0
@@ -76,7 +76,7 @@ import Testing
         let policies = ["mistakes=1/1d,within=1500ms", "phi=3", "price=100"]
         var levels = Level.standard(for: .adaptive(.init()))
         if seed % 4 < 3 { levels[0] = .suspect(try Policy(parsing: policies[Int(seed % 4)])) }
-        var configuration = Detector<AdaptiveModel>.Configuration(levels: levels, model: .init(), seed: seed)
+        var configuration = Detector.Configuration(levels: levels, model: .adaptive(), seed: seed)
         configuration.rules.all.onClose = .intervals(2)
         configuration.rules.all.confirmations = seed % 3 == 0 ? 1 : 0
         configuration.rules.all.hold = seed % 5 == 0 ? nil : HoldRule()

@@ -6,7 +6,7 @@ import Testing
 @Suite struct `The nodes of a carrier` {
     /// Six nodes in three groups, which have sent a heartbeat each second through one connection.
     private struct Site {
-        var detector: Detector<AdaptiveModel>
+        var detector: Detector
         var events: [Event] = []
         var now = Instant(nanoseconds: 0)
         let keys = (1...6).map { NodeKey(rawValue: $0) }
@@ -14,7 +14,7 @@ import Testing
             id: 1, carrier: Carrier(keyName: nil, address: "10.0.0.5"), since: Instant(nanoseconds: 0))
 
         init(hold: HoldRule? = HoldRule()) throws {
-            var configuration = Detector<AdaptiveModel>.Configuration(levels: Level.standard, model: .init())
+            var configuration = Detector.Configuration(levels: Level.standard, model: .adaptive())
             configuration.rules.all.hold = hold
             detector = Detector(configuration)
             for key in keys {
@@ -115,7 +115,7 @@ import Testing
         site.detector.write(to: &writer)
         var reader = BinaryReader(writer.bytes)
         var copy = site
-        copy.detector = try Detector(model: .init(), from: &reader)
+        copy.detector = try Detector(model: .adaptive(), from: &reader)
         #expect(reader.isAtEnd && copy.detector.inspector.heldCarriers.map(\.carrier) == [site.relay.carrier])
         site.run(seconds: 60)
         copy.run(seconds: 60)

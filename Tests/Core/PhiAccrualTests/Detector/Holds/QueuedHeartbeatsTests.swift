@@ -3,12 +3,12 @@ import Testing
 
 @Suite struct `Heartbeats of a fleet that wait in one queue` {
     private static let (count, second, warmUp): (Int, Int64, Int) = (300, 1_000_000_000, 20)
-    private var detector: Detector<AdaptiveModel>
+    private var detector: Detector
     private var events: [Event] = []
 
     init() throws {
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: [.suspect(try Policy(parsing: "timeout=1200ms"))], model: .init())
+        var configuration = Detector.Configuration(
+            levels: [.suspect(try Policy(parsing: "timeout=1200ms"))], model: .adaptive())
         configuration.rules.all.hold = HoldRule()
         detector = Detector(configuration)
         for node in 0..<Self.count {

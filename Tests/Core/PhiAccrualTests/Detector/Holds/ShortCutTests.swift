@@ -15,8 +15,8 @@ import Testing
     }
 
     @Test func `is never suspected for a short cut`() throws {
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: [.suspect(try Policy(parsing: "timeout=3s"))], model: .init())
+        var configuration = Detector.Configuration(
+            levels: [.suspect(try Policy(parsing: "timeout=3s"))], model: .adaptive())
         configuration.rules.all.hold = HoldRule()
         var detector = Detector(configuration)
         var events: [Event] = []

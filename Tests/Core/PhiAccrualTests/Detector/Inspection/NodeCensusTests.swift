@@ -44,7 +44,7 @@ struct `A census of nodes` {
             Level.suspect(try Policy(parsing: "mistakes=1/1d")),
             try Level(name: "evict", policy: Policy(parsing: "mistakes=1/1d,initially=stated")),
         ]
-        var (detector, events) = (Detector<AdaptiveModel>(.init(levels: levels, model: .init())), [Event]())
+        var (detector, events) = (Detector(.init(levels: levels, model: .adaptive())), [Event]())
         let start = Instant(nanoseconds: 0)
         for name in ["a", "b"] {
             detector.receive(

@@ -101,7 +101,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         var job = try RunningJob()
         for run in 0..<30 { job.ping(at: Double(run) * day) }
         for run in 1...80 { job.ping(at: (29 + Double(run) * days) * day) }
-        #expect(job.suspicions.count == (days > 1 ? Rhythm.gapsOfSlowdown : 0))
+        #expect(job.suspicions.count == (days > 1 ? LearnedInterval.gapsOfSlowdown : 0))
         let interval = try #require(job.status?.job?.interval)
         #expect(job.findings.count == 1 && abs(interval.seconds - days * day) < 1)
     }
@@ -333,7 +333,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         var writer = BinaryWriter()
         job.detector.write(to: &writer)
         var reader = BinaryReader(writer.bytes)
-        var copy = try RunningJob(continuing: Detector(model: .init(), from: &reader))
+        var copy = try RunningJob(continuing: Detector(model: .adaptive(), from: &reader))
         job.ping(at: 10 * day)
         copy.ping(at: 10 * day)
         #expect(job.status?.levels == copy.status?.levels && job.timeouts[0] != nil)

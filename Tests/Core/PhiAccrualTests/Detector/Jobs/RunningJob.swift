@@ -7,7 +7,7 @@ import PhiTestSupport
 struct RunningJob {
     static let (hour, day) = (3600.0, 86_400.0)
     static let key = NodeKey(rawValue: 7)
-    private(set) var detector: Detector<AdaptiveModel>
+    private(set) var detector: Detector
     private(set) var events: [Event] = []
     private let identity: NodeIdentity
     private(set) var lastPing = 0.0
@@ -17,10 +17,10 @@ struct RunningJob {
 
     init(
         every: Double = 0, levels: [Level] = Level.standard,
-        configure: (inout Detector<AdaptiveModel>.Configuration) -> Void = { _ in }
+        configure: (inout Detector.Configuration) -> Void = { _ in }
     ) throws {
-        var configuration = Detector<AdaptiveModel>.Configuration(
-            levels: levels, model: .init(), retention: Self.instant(Self.day).nanoseconds)
+        var configuration = Detector.Configuration(
+            levels: levels, model: .adaptive(), retention: Self.instant(Self.day).nanoseconds)
         configuration.rules.all.stretchesRetention = true
         configure(&configuration)
         (detector, identity, self.every) = (
@@ -28,7 +28,7 @@ struct RunningJob {
         )
     }
 
-    init(continuing detector: Detector<AdaptiveModel>) throws {
+    init(continuing detector: Detector) throws {
         try self.init()
         self.detector = detector
     }

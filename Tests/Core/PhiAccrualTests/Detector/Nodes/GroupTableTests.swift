@@ -5,14 +5,14 @@ import Testing
 @testable import PhiAccrual
 
 @Suite struct `A table of groups` {
-    private static func table() -> GroupTable<Notes> { GroupTable(fresh: Notes()) }
+    private static func table() -> GroupTable { GroupTable() }
+    /// A baseline's groups learn nothing, so they take no bytes.
+    private static func models() -> any Models { FixedModel.Parameters().makeModels(levels: 1) }
 
-    @Test func `numbers groups by name, and keeps apart what they learn`() {
+    @Test func `numbers groups by name`() {
         var table = Self.table()
         let numbers = ["a", "b", "a", "b"].map { table.number(named: $0) }
         #expect(numbers == [1, 2, 1, 2] && table.names == ["", "a", "b"] && table.numbersInUse == 0..<3)
-        table[1].text = "other"
-        #expect(table.numbersInUse.map { table[$0].text } == ["fresh", "other", "fresh"])
     }
 
     @Test func `refuses names beyond the limit, and knows the others`() {
@@ -28,7 +28,6 @@ import Testing
             table.appendSlot()
             table.join(slot, table.number(named: "\(slot)"))
             table.noteArrival(in: UInt16(slot + 1), at: Int64(1000 - slot))
-            table[UInt16(slot + 1)].text = "learned"
         }
         let full = table.reassignNumber(to: "new") { _ in false }
         for slot in [3, 5, 7] { table.leave(slot, UInt16(slot + 1)) }
@@ -36,7 +35,7 @@ import Testing
         #expect(full == nil && known == nil)
         let given = table.reassignNumber(to: "new") { $0 == 8 }
         let numbers = ["new", "5", "3"].map { table.number(named: $0) }
-        #expect(given == 6 && numbers == [6, 0, 4] && table.names[6] == "new" && table[6].text == "fresh")
+        #expect(given == 6 && numbers == [6, 0, 4] && table.names[6] == "new")
     }
 
     @Test func `fills the place of a member that leaves with the last one`() {
@@ -68,37 +67,28 @@ import Testing
         table.appendSlot()
         table.join(0, table.number(named: "a"))
         table.noteArrival(in: 1, at: 50)
-        table[1].text = "learned"
         var writer = BinaryWriter()
-        writer.write(table)
+        var written = Self.models()
+        written.resetGroup(1)
+        table.write(with: written, to: &writer)
         var reader = BinaryReader(writer.bytes)
-        var read: GroupTable<Notes> = try reader.state()
-        #expect(reader.isAtEnd && read.names == ["", "a"] && read[1].text == "learned" && read[0].text == "fresh")
+        var models = Self.models()
+        var read = try GroupTable(from: &reader, into: &models)
+        #expect(reader.isAtEnd && read.names == ["", "a"])
         #expect(read.isHeard(1, since: 50) && !read.isHeard(1, since: 51) && read.members(of: 1).isEmpty)
         let numbers = ["a", "b"].map { read.number(named: $0) }
-        #expect(numbers == [1, 2] && read[2].text == "fresh")
+        #expect(numbers == [1, 2])
     }
 
     @Test func `refuses a checkpoint with one name twice`() {
         var writer = BinaryWriter()
-        let fresh = Notes()
-        writer.write(fresh)
         writer.write(3 as UInt32)
         for name in ["", "a", "a"] {
             writer.write(name)
-            writer.write(fresh)
             writer.write(0 as Int64)
         }
         var reader = BinaryReader(writer.bytes)
-        #expect(throws: CorruptData.self) { let _: GroupTable<Notes> = try reader.state() }
+        var models = Self.models()
+        #expect(throws: CorruptData.self) { try GroupTable(from: &reader, into: &models) }
     }
-}
-
-/// What the nodes of a group learned together, as one text.
-private struct Notes: BinaryCodable {
-    var text = "fresh"
-
-    init(text: String = "fresh") { self.text = text }
-    func write(to writer: inout BinaryWriter) { writer.write(text) }
-    init(from reader: inout BinaryReader) throws(CorruptData) { text = try reader.text() }
 }

@@ -5,11 +5,10 @@ import Testing
 @testable import PhiAccrual
 
 @Suite struct `A table of nodes` {
-    private typealias Table = NodeTable<FixedModel>
+    private typealias Table = NodeTable
 
-    private static func table(capacity: Int = 1000, groups: GroupTable<NoGroupState>? = nil) -> Table {
-        Table(
-            .init(levels: Array([Level].three.prefix(2)), model: .init(), capacity: capacity, seed: 1), groups: groups)
+    private static func table(capacity: Int = 1000) -> Table {
+        Table(.init(levels: Array([Level].three.prefix(2)), model: .fixed(), capacity: capacity, seed: 1))
     }
     private static func key(_ number: Int) -> NodeKey { NodeKey(rawValue: UInt64(number)) }
     /// Adds a node to a table that is not full, and returns its slot.
@@ -40,12 +39,12 @@ import Testing
         table.move(slot, toGroupNamed: "lab")
         table[slot].incarnation = 5
         table.coldStates[slot].senders.discarded = 5
-        table.models[slot].begin(announcedInterval: 1000)
+        table.apply(.begin(announcedInterval: 1000), to: slot)
         table.free(slot)
         let next = table.add(Self.key(8))
         #expect(next == slot)
         #expect(table[slot].key == 8 && table[slot].group == 0 && table[slot].incarnation == 0)
-        #expect(table.coldStates[slot].senders.discarded == 0 && table.models[slot].expectedGap == nil)
+        #expect(table.coldStates[slot].senders.discarded == 0 && table[slot].expectedGap == nil)
     }
 
     @Test func `removes free slots once most of them lie behind all nodes`() {
@@ -148,8 +147,8 @@ import Testing
     /// A table with the slots of `stored`, whose order is read from bytes.
     private static func restored(_ order: [[Int32]]) throws -> Table {
         let stored = try stored()
-        var table = table(groups: try stored.groups.withoutMembers())
-        for slot in 0..<3 { table.restore(stored[slot], stored.models[slot], NodeColdState(), [.init(), .init()]) }
+        var table = try stored.withoutNodes()
+        for slot in 0..<3 { table.restore(stored[slot], NodeColdState()) }
         table.restoreVacantSlot()
         var writer = BinaryWriter()
         for slots in order {
@@ -189,24 +188,26 @@ import Testing
         #expect(!table.canRestore(record), "there is no such group")
         record.group = 0
         #expect(table.canRestore(record))
-        table.restore(record, FixedModel(FixedModel.Parameters()), NodeColdState(), [.init(), .init()])
+        table.restore(record, NodeColdState())
         #expect(!table.canRestore(record), "its key is known")
         #expect(!table.canRestore(WatchedNode(key: Self.key(2))), "the table is full")
     }
 }
 
-extension GroupTable {
-    /// As it is read from a checkpoint.
-    fileprivate func withoutMembers() throws -> GroupTable {
+extension NodeTable {
+    /// With its groups, as they are read from a checkpoint.
+    fileprivate func withoutNodes() throws -> NodeTable {
         var writer = BinaryWriter()
-        writer.write(self)
+        groups.write(with: models, to: &writer)
         var reader = BinaryReader(writer.bytes)
-        return try reader.state()
+        var models = settings.configuration.makeModels()
+        let groups = try GroupTable(from: &reader, into: &models)
+        return NodeTable(settings.configuration, groups: groups, models: models)
     }
 }
 
 @Suite struct `A detector that forgot many nodes` {
-    private static let count = NodeTable<NormalModel>.minReleased
+    private static let count = NodeTable.minReleased
 
     /// A detector of one node that is heard each second, and of many that are heard once.
     private func watch(retention: Int64? = nil) -> Watch {

@@ -9,10 +9,12 @@ import Testing
 
     @Test(arguments: 0..<20 as Range<UInt64>) func `counts the mistakes that a detector makes`(seed: UInt64) throws {
         let life = GroupLife(seed: seed, nodes: 1, heartbeats: 2000)
-        #expect(sweep(NormalModel.self, .init(), plain, life) == (try detect(NormalModel.self, .init(), plain, life)))
+        #expect(
+            sweep(NormalModel.self, .init(), plain, life)
+                == (try detect(DetectorSpec(NormalModel.Parameters()), plain, life)))
         #expect(
             sweep(AdaptiveModel.self, .init(), weighing, life)
-                == (try detect(AdaptiveModel.self, .init(), weighing, life)))
+                == (try detect(DetectorSpec(AdaptiveModel.Parameters()), weighing, life)))
     }
 
     @Test(arguments: 0..<5 as Range<UInt64>) func `counts them too if the heartbeats of several nodes interleave`(
@@ -21,10 +23,10 @@ import Testing
         let life = GroupLife(seed: seed, nodes: 7, heartbeats: 3000)
         let mistakes = sweep(NormalModel.self, .init(), plain, life)
         #expect(mistakes[0] > 0)
-        #expect(mistakes == (try detect(NormalModel.self, .init(), plain, life)))
+        #expect(mistakes == (try detect(DetectorSpec(NormalModel.Parameters()), plain, life)))
         #expect(
             sweep(AdaptiveModel.self, .init(), weighing, life)
-                == (try detect(AdaptiveModel.self, .init(), weighing, life)))
+                == (try detect(DetectorSpec(AdaptiveModel.Parameters()), weighing, life)))
     }
 
     @Test func `evaluates the very first gap if a deadline is known before it`() throws {
@@ -33,15 +35,15 @@ import Testing
         let life = GroupLife(seed: 5, nodes: 40, heartbeats: 80)  // many nodes, two heartbeats each on average
         let mistakes = sweep(FixedModel.self, parameters, [.phi(8)], life)
         #expect(mistakes == [life.heartbeats.count { $0.heartbeat.arrival.map { $0.gap > 1_300_000_000 } ?? false }])
-        #expect(mistakes == (try detect(FixedModel.self, parameters, [.phi(8)], life)))
+        #expect(mistakes == (try detect(DetectorSpec(parameters), [.phi(8)], life)))
     }
 
     @Test func `has costs per block that add up to the total costs`() {
         let life = GroupLife(seed: 3, nodes: 4, heartbeats: 4000)
         let heartbeats = life.heartbeats.map(\.heartbeat)
         func costs(_ blocks: Int, _ block: (Int) -> Int32?) -> [SweepCost] {
-            var sweep = ThresholdSweep<NormalModel>(
-                plain.map(NormalModel.threshold(for:)), group: NormalModel.makeGroupState(.init()), blocks: blocks)
+            var sweep = PolicySweep<NormalModel>(
+                plain.map(NormalModel.levelRule(for:)), group: NormalModel.makeGroupState(.init()), blocks: blocks)
             sweep.run(
                 heartbeats, ofNodes: 4, with: NormalModel(.init()), unit: 1e9, blocks: heartbeats.indices.map(block))
             return sweep.costs
@@ -59,8 +61,8 @@ import Testing
 
     @Test func `records the φ of each evaluated arrival`() {
         let life = GroupLife(seed: 1, nodes: 1, heartbeats: 1000)
-        var sweep = ThresholdSweep<NormalModel>(
-            [NormalModel.threshold(for: .phi(1))], group: NormalModel.makeGroupState(.init()), recordingPhi: true)
+        var sweep = PolicySweep<NormalModel>(
+            [NormalModel.levelRule(for: .phi(1))], group: NormalModel.makeGroupState(.init()), recordingPhi: true)
         sweep.run(
             life.heartbeats.map(\.heartbeat), ofNodes: 1, with: NormalModel(.init()), unit: 1e9,
             blocks: life.heartbeats.indices.map { $0 <= 300 ? nil : 0 })
@@ -72,7 +74,7 @@ import Testing
     private func sweep<Model: ArrivalModel>(
         _ model: Model.Type, _ parameters: Model.Parameters, _ policies: [Policy], _ life: GroupLife
     ) -> [Int] {
-        var sweep = ThresholdSweep<Model>(Model.thresholds(for: policies), group: Model.makeGroupState(parameters))
+        var sweep = PolicySweep<Model>(Model.levelRules(for: policies), group: Model.makeGroupState(parameters))
         sweep.run(
             life.heartbeats.map(\.heartbeat), ofNodes: life.nodes, with: Model(parameters), unit: 1e9,
             blocks: life.heartbeats.map { _ in 0 })
@@ -80,11 +82,11 @@ import Testing
     }
 
     /// Mistakes of the real detector: suspicions that a later arrival of the node ends.
-    private func detect<Model: ArrivalModel>(
-        _ model: Model.Type, _ parameters: Model.Parameters, _ policies: [Policy], _ life: GroupLife
+    private func detect(
+        _ spec: DetectorSpec, _ policies: [Policy], _ life: GroupLife
     ) throws -> [Int] {
         let levels = try policies.enumerated().map { try Level(name: "level-\($0)", policy: $1) }
-        var detector = Detector<Model>(.init(levels: levels, model: parameters))
+        var detector = Detector(.init(levels: levels, model: spec))
         var events: [Event] = []
         var last: [String: Instant] = [:]
         var sequences = [UInt32](repeating: 0, count: life.nodes)

@@ -8,7 +8,7 @@ package struct RecordedHeartbeat: Hashable, Sendable {
     package init(node: Int, arrival: Arrival?) { (self.node, self.arrival) = (node, arrival) }
 }
 
-/// The cost of some arrivals under one threshold, by `MistakeRule`.
+/// The cost of some arrivals under one policy, by `MistakeRule`.
 package struct SweepCost: Hashable, Sendable {
     /// Number of arrivals that revealed a mistake.
     package var mistakes = 0
@@ -36,19 +36,32 @@ package struct SweepCost: Hashable, Sendable {
     }
 }
 
-/// The costs of the recorded arrivals of some nodes under each of many thresholds, from a single pass over them.
+/// The heartbeats of several nodes that form a group, in order of time, and how a sweep judges them.
+package struct SweepPass {
+    fileprivate let heartbeats: [RecordedHeartbeat]
+    fileprivate let nodeCount: Int
+    fileprivate let announcedInterval: Nanoseconds
+    fileprivate let unit: Double
+    fileprivate let blocks: [Int32?]
+}
+
+extension ArrivalModel {
+    package func run(_ pass: SweepPass, in sweep: inout PolicySweep<Self>) { sweep.evaluate(pass, with: self) }
+}
+
+/// The costs of the recorded arrivals of some nodes under each of many policies, from a single pass over them.
 ///
 /// The verdicts are those of `Detector`, without its registry, timing wheel, and events. `MistakeRule` says what is a
 /// mistake.
-package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
-    /// One per block and threshold, at index block · thresholds + threshold.
+package struct PolicySweep<Model: ArrivalModel>: Sendable {
+    /// One per block and rule, at index block · rules + rule.
     package private(set) var costs: [SweepCost]
     /// Number of arrivals evaluated.
     package private(set) var samples = 0
     /// φ at the instant of each evaluated arrival, if it was requested and is defined.
     package private(set) var phis: [Double] = []
 
-    private let thresholds: [Model.Threshold]
+    private let rules: [Model.LevelRule]
     private let recordsPhi: Bool
     private var group: Model.GroupState
 
@@ -56,12 +69,12 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
     ///   - group: Initial state of the nodes' group.
     ///   - blocks: Number of parts of the arrivals with separate costs.
     package init(
-        _ thresholds: [Model.Threshold], group: Model.GroupState, blocks: Int = 1, recordingPhi recordsPhi: Bool = false
+        _ rules: [Model.LevelRule], group: Model.GroupState, blocks: Int = 1, recordingPhi recordsPhi: Bool = false
     ) {
-        self.thresholds = thresholds
+        self.rules = rules
         self.group = group
         self.recordsPhi = recordsPhi
-        costs = Array(repeating: SweepCost(), count: blocks * thresholds.count)
+        costs = Array(repeating: SweepCost(), count: blocks * rules.count)
     }
 
     /// Runs the heartbeats of one node.
@@ -80,51 +93,65 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
             blocks: [nil] + arrivals.indices.map { $0 < warmUp ? nil : 0 })
     }
 
-    /// The loop of `run`, which `DetectorRegistry` declares for all its models.
-    mutating func evaluate(
-        _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Int64,
+    /// Runs the heartbeats of several nodes that form a group, in order of time.
+    ///
+    /// - Parameters:
+    ///   - count: Number of nodes.
+    ///   - model: Initial model of every node.
+    ///   - unit: Unit of timeouts, in nanoseconds.
+    ///   - blocks: For each heartbeat the block in which it is evaluated; nil: the model only learns from it.
+    package mutating func run(
+        _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Int64 = 0,
         unit: Double, blocks: [Int32?]
     ) {
         precondition(heartbeats.count == blocks.count, "each heartbeat is judged in one block or not at all")
-        let thresholds = thresholds  // a span of the property would prevent changes to `group`
+        let pass = SweepPass(
+            heartbeats: heartbeats, nodeCount: count, announcedInterval: announcedInterval, unit: unit, blocks: blocks)
+        model.run(pass, in: &self)
+    }
+
+    fileprivate mutating func evaluate(_ pass: SweepPass, with model: Model) {
+        let count = pass.nodeCount
+        let rules = rules  // a span of the property would prevent changes to `group`
         var models = Array(repeating: model, count: count)
-        // For each node and threshold, at index node · thresholds + threshold.
-        var levelStates = (0..<count).flatMap { _ in thresholds.map(Model.levelState(of:)) }
-        var timeouts = [Int64?](repeating: nil, count: count * thresholds.count)
-        var rules = [MistakeRule](repeating: MistakeRule(), count: count * thresholds.count)
-        for (heartbeat, block) in zip(heartbeats, blocks) {
+        // For each node and rule, at index node · rules + rule.
+        var levelStates = (0..<count).flatMap { _ in rules.map(Model.levelState(of:)) }
+        var timeouts = [Int64?](repeating: nil, count: count * rules.count)
+        var judges = [MistakeRule](repeating: MistakeRule(), count: count * rules.count)
+        for (heartbeat, block) in zip(pass.heartbeats, pass.blocks) {
             let node = heartbeat.node
-            let levels = node * thresholds.count..<(node + 1) * thresholds.count
+            let levels = node * rules.count..<(node + 1) * rules.count
             if var arrival = heartbeat.arrival {
-                arrival.announcedInterval = Float(announcedInterval)
+                arrival.announcedInterval = TimeSpan(wholeNanoseconds: pass.announcedInterval)
                 if block != nil {
                     samples += 1
                     if recordsPhi, let phi = models[node].phi(after: arrival.gap) { phis.append(phi) }
                 }
                 models[node].observe(arrival, in: &group)
             } else {
-                models[node].beginLife(interval: announcedInterval)
-                models[node].announce(announcedInterval)
+                models[node].beginLife(interval: pass.announcedInterval)
+                models[node].announce(pass.announcedInterval)
             }
-            var all = levelStates.mutableSpan
-            var own = all._mutatingExtracting(levels)
-            models[node].updateLevels(
-                thresholds.span, &own, after: heartbeat.arrival, timestampUncertainty: 0, in: &group)
+            levelStates.withMutableSpan(levels) { own in
+                models[node].updateLevels(
+                    rules.span, &own, after: heartbeat.arrival, timestampUncertainty: 0, in: &group)
+            }
             for (index, level) in levels.enumerated() {
                 // Times are relative to the node's last arrival.
                 if let arrival = heartbeat.arrival, let deadline = timeouts[level] {
-                    let punctuality = rules[level].receive(at: arrival.gap, after: 0, deadline: deadline)
+                    let punctuality = judges[level].receive(at: arrival.gap, after: 0, deadline: deadline)
                     if let block {
-                        let cost = Int(block) * thresholds.count + index
+                        let cost = Int(block) * rules.count + index
                         costs[cost].deadlines += 1
-                        costs[cost].timeouts += Double(MistakeRule.suspicionStart(deadline: deadline, last: 0)) / unit
+                        costs[cost].timeouts +=
+                            Double(MistakeRule.suspicionStart(deadline: deadline, last: 0)) / pass.unit
                         if punctuality.isLate { costs[cost].late += 1 }
                         if punctuality == .mistake { costs[cost].mistakes += 1 }
                     }
                 }
-                let timeout = models[node].timeout(until: thresholds[index], in: levelStates[level])
+                let timeout = models[node].timeout(under: rules[index], in: levelStates[level])
                 timeouts[level] = timeout
-                rules[level].setDeadline(timeout, at: 0)
+                judges[level].setDeadline(timeout, at: 0)
             }
         }
     }

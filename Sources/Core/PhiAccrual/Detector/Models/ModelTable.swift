@@ -1,0 +1,201 @@
+import PhiBinaryCoding
+
+/// The models of all nodes, in dense arrays. It is the only part of a detector that is generic over the kind of model.
+///
+/// The table guarantees that each slot has a model and one state for each level, that each plan has one rule for each level, and that
+/// slots, plans, and groups are numbered without holes. `Models` describes the methods.
+struct ModelTable<Model: ArrivalModel>: Models {
+    private let levelCount: Int
+    /// By slot.
+    private var models: [Model] = []
+    /// A row for each slot.
+    private var levels: LevelTable<Model.LevelState>
+    /// By plan. Only stored nodes need the policies themselves.
+    private var policies: [[Policy]] = []
+    /// A row for each plan.
+    private var rules: LevelTable<Model.LevelRule>
+    /// By the number of the group.
+    private var groups: [Model.GroupState]
+    /// It has one element. A function that does not change the table may copy it, so the table holds nothing large.
+    private var initial: [(model: Model.Parameters, group: Model.GroupState)]
+
+    private var parameters: Model.Parameters { initial[0].model }
+    private var initialGroup: Model.GroupState { initial[0].group }
+
+    init(_ parameters: Model.Parameters, levels levelCount: Int) {
+        precondition((1...UInt8.bitWidth).contains(levelCount), "each level has one bit in a byte")
+        self.levelCount = levelCount
+        levels = LevelTable(levels: levelCount)
+        rules = LevelTable(levels: levelCount)
+        groups = [Model.makeGroupState(parameters)]
+        initial = [(parameters, groups[0])]
+    }
+
+    // MARK: Learning
+
+    mutating func learn(_ arrival: Arrival, at place: ModelPlace, timestampUncertainty: Nanoseconds) -> Outlook {
+        models[place.slot].observe(arrival, in: &groups[Int(place.group)])
+        updateLevels(at: place, after: arrival, timestampUncertainty: timestampUncertainty)
+        return outlook(at: place)
+    }
+
+    mutating func apply(_ step: ModelStep, at place: ModelPlace) -> Outlook {
+        let slot = place.slot
+        let group = Int(place.group)
+        switch step {
+        case .reset: reset(at: place)
+        case .resetLevel(let level): levels[slot, level] = initialState(ofLevel: level, at: place)
+        case .beginLife(let interval): models[slot].beginLife(interval: interval)
+        case .begin(let interval): models[slot].begin(announcedInterval: interval)
+        case .announce(let interval): models[slot].announce(interval)
+        case .observe(let arrival): models[slot].observe(arrival, in: &groups[group])
+        case .skip(let arrival): models[slot].skip(arrival)
+        case .noteSharedSilence(let arrival): models[slot].noteSharedSilence(arrival, in: &groups[group])
+        case .updateLevels(let arrival, let uncertainty):
+            updateLevels(at: place, after: arrival, timestampUncertainty: uncertainty)
+        }
+        return outlook(at: place)
+    }
+
+    @inline(always) private mutating func updateLevels(
+        at place: ModelPlace, after arrival: Arrival?, timestampUncertainty: Nanoseconds
+    ) {
+        // The rules do not change. But a row that is only read would be retained and released, which takes longer.
+        rules.withMutableRow(Int(place.plan)) { rules in
+            levels.withMutableRow(place.slot) { levels in
+                models[place.slot].updateLevels(
+                    rules.span, &levels, after: arrival, timestampUncertainty: timestampUncertainty,
+                    in: &groups[Int(place.group)])
+            }
+        }
+    }
+
+    @inline(always) func prefetch(_ slot: Int) {
+        models.prefetch(slot)
+        levels.prefetch(slot)
+    }
+
+    // MARK: Plans, groups, and slots
+
+    mutating func setPolicies(_ policies: [Policy], ofPlan number: UInt32) {
+        let plan = Int(number)
+        precondition(plan <= rules.rowCount, "plans are numbered without holes")
+        precondition(policies.count == levelCount, "a plan has one policy for each level")
+        let row = Model.levelRules(for: policies)
+        if plan == rules.rowCount {
+            self.policies.append(policies)
+            rules.appendRow { row[$0] }
+        } else {
+            self.policies[plan] = policies
+            rules.setRow(plan) { row[$0] }
+        }
+    }
+
+    mutating func resetGroup(_ number: UInt16) {
+        precondition(Int(number) <= groups.count, "groups are numbered without holes")
+        if Int(number) == groups.count {
+            groups.append(initialGroup)
+        } else {
+            groups[Int(number)] = initialGroup
+        }
+    }
+
+    private mutating func reset(at place: ModelPlace) {
+        precondition(place.slot <= models.count, "slots are numbered without holes")
+        precondition(Int(place.plan) < rules.rowCount, "a plan has its policies before a node has the plan")
+        if place.slot == models.count {
+            models.appendForRandomAccess(Model(parameters))
+            levels.appendRow { [rules] in Model.levelState(of: rules[Int(place.plan), $0]) }
+        } else {
+            models[place.slot] = Model(parameters)
+            for level in 0..<levelCount { levels[place.slot, level] = initialState(ofLevel: level, at: place) }
+        }
+        assert(levels.rowCount == models.count, "each slot has a model and its levels")
+    }
+
+    private func initialState(ofLevel level: Int, at place: ModelPlace) -> Model.LevelState {
+        Model.levelState(of: rules[Int(place.plan), level])
+    }
+
+    mutating func release(from slot: Int) {
+        models.release(from: slot)
+        levels.release(from: slot)
+    }
+
+    // MARK: Questions
+
+    @inline(always) func outlook(at place: ModelPlace) -> Outlook {
+        var infeasibleLevels: UInt8 = 0
+        for level in 0..<levelCount where Model.isBudgetInfeasible(in: levels[place.slot, level]) {
+            infeasibleLevels |= 1 &<< UInt8(truncatingIfNeeded: level)
+        }
+        return Outlook(
+            expectedGap: models[place.slot].expectedGap,
+            firstTimeout: models[place.slot].timeout(under: rules[Int(place.plan), 0], in: levels[place.slot, 0]),
+            infeasibleLevels: infeasibleLevels)
+    }
+
+    func timeout(ofLevel level: Int, at place: ModelPlace) -> Nanoseconds? {
+        assert(level < levelCount, "another level would read the row of another node")
+        return models[place.slot].timeout(under: rules[Int(place.plan), level], in: levels[place.slot, level])
+    }
+
+    func grounds(ofLevel level: Int, at place: ModelPlace) -> TimeoutGrounds {
+        rules.withRow(Int(place.plan)) { rules in
+            models[place.slot].grounds(ofLevel: level, under: rules, in: levels[place.slot, level])
+        }
+    }
+
+    func history(_ slot: Int) -> (samples: Int, latenessOfLast: Nanoseconds) {
+        (models[slot].samples, models[slot].latenessOfLast)
+    }
+
+    func phi(_ slot: Int, after silence: Nanoseconds) -> Double? { models[slot].phi(after: silence) }
+
+    mutating func isPhiSurelyBelowOne(_ slot: Int, after silence: Nanoseconds) -> Bool {
+        models[slot].isPhiSurelyBelowOne(after: silence)
+    }
+
+    func adaptiveNode(at place: ModelPlace) -> AdaptiveNode? {
+        models[place.slot].adaptiveNode(rules: rules.row(Int(place.plan)), levels: levels.row(place.slot))
+    }
+
+    // MARK: Stored state
+
+    func write(at place: ModelPlace, to writer: inout BinaryWriter) {
+        models[place.slot].write(to: &writer)
+        for level in 0..<levelCount {
+            writer.write(policies[Int(place.plan)][level])
+            writer.write(levels[place.slot, level])
+        }
+    }
+
+    mutating func read(at place: ModelPlace, from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
+        let model = try Model(parameters, from: &reader)
+        var states = (0..<levelCount).map { initialState(ofLevel: $0, at: place) }
+        var stored = StoredLevels()
+        for level in 0..<levelCount where !reader.isAtEnd {
+            if reader.layout < StateLayout.silences { stored.formerDeadlines.append(try reader.instant()) }
+            let policy: Policy = try reader.state()
+            let state: Model.LevelState = try reader.state()
+            stored.count += 1
+            guard policy == policies[Int(place.plan)][level] else { continue }
+            states[level] = state
+            stored.kept |= 1 << UInt8(level)
+        }
+        models[place.slot] = model
+        levels.setRow(place.slot) { states[$0] }
+        return stored
+    }
+
+    func writeGroup(_ number: UInt16?, to writer: inout BinaryWriter) {
+        writer.write(number.map { groups[Int($0)] } ?? initialGroup)
+    }
+
+    mutating func readGroup(_ number: UInt16?, from reader: inout BinaryReader) throws(CorruptData) {
+        let state: Model.GroupState = try reader.state()
+        guard let number else { return initial[0].group = state }
+        resetGroup(number)
+        groups[Int(number)] = state
+    }
+}
