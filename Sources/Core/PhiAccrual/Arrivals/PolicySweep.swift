@@ -84,7 +84,7 @@ package struct PolicySweep<Model: ArrivalModel>: Sendable {
     ///   - unit: Unit of timeouts, in nanoseconds.
     ///   - warmUp: Number of arrivals before evaluation begins.
     package mutating func run(
-        _ arrivals: [Arrival], with model: Model, announcedInterval: Int64 = 0, unit: Double, warmUp: Int
+        _ arrivals: [Arrival], with model: Model, announcedInterval: Nanoseconds = 0, unit: Double, warmUp: Int
     ) {
         let first = RecordedHeartbeat(node: 0, arrival: nil)
         run(
@@ -101,7 +101,7 @@ package struct PolicySweep<Model: ArrivalModel>: Sendable {
     ///   - unit: Unit of timeouts, in nanoseconds.
     ///   - blocks: For each heartbeat the block in which it is evaluated; nil: the model only learns from it.
     package mutating func run(
-        _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Int64 = 0,
+        _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Nanoseconds = 0,
         unit: Double, blocks: [Int32?]
     ) {
         precondition(heartbeats.count == blocks.count, "each heartbeat is judged in one block or not at all")
@@ -116,7 +116,7 @@ package struct PolicySweep<Model: ArrivalModel>: Sendable {
         var models = Array(repeating: model, count: count)
         // For each node and rule, at index node · rules + rule.
         var levelStates = (0..<count).flatMap { _ in rules.map(Model.levelState(of:)) }
-        var timeouts = [Int64?](repeating: nil, count: count * rules.count)
+        var timeouts = [Nanoseconds?](repeating: nil, count: count * rules.count)
         var judges = [MistakeRule](repeating: MistakeRule(), count: count * rules.count)
         for (heartbeat, block) in zip(pass.heartbeats, pass.blocks) {
             let node = heartbeat.node

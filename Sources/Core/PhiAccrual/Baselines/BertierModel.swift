@@ -61,7 +61,7 @@ package struct BertierModel: BaselineModel {
     package static func levelRule(for policy: Policy) {}
 
     /// The averages stay: they describe the network, and a restart of the node does not change it.
-    package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) { expected.begin(announcedInterval: announcedInterval) }
 
     package mutating func observe(_ arrival: Arrival) {
         let (gap, step) = arrival.bounded
@@ -73,12 +73,12 @@ package struct BertierModel: BaselineModel {
         expected.observe(arrival)
     }
 
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         let margin = parameters.beta * delay + parameters.phi * deviation
         return expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

@@ -45,14 +45,14 @@ package struct ChenModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) { expected.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { expected.observe(arrival) }
 
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         expected.timeout.map { Int64(saturating: ($0 + alpha).rounded(.up)) }
     }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

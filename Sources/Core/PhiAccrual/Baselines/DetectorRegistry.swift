@@ -2,7 +2,7 @@ import PhiCMath
 
 /// The one list of all detectors. Parsing, help, comparison, charts, benchmarks, and tests derive from it.
 ///
-/// A new baseline needs its model in a file of its own, and an entry here.
+/// A new baseline needs a file like `ChenModel.swift`, with its model, parameters, and table, and an entry here.
 package enum DetectorRegistry {
     /// One model with its names and its place in comparisons.
     package struct Entry: Sendable {

@@ -53,7 +53,7 @@ package struct EmpiricalModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         if announcedInterval > 0, gaps.count == 0 { gaps.insert(announcedInterval) }
     }
     package mutating func observe(_ arrival: Arrival) {
@@ -62,7 +62,7 @@ package struct EmpiricalModel: BaselineModel {
     }
 
     /// The share of gaps that a silence has reached changes only at the end of a gap divided by the factor.
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         guard gaps.count > 0 else { return nil }
         let count = Double(gaps.count)
         let rank = Int64.first(near: self.threshold * count) { Double($0) / count >= self.threshold }
@@ -70,7 +70,7 @@ package struct EmpiricalModel: BaselineModel {
         let gap = gaps.gap(rank: min(Int(rank), gaps.count))
         return .first(near: Double(gap) / factor) { scaled($0) >= gap }
     }
-    package func phi(after silence: Int64) -> Double? {
+    package func phi(after silence: Nanoseconds) -> Double? {
         guard gaps.count > 0 else { return nil }
         let longer = gaps.count - gaps.countAtMost(scaled(max(0, silence)))
         return max(0, log10(Double(gaps.count + 1) / Double(longer + 1)))
@@ -78,7 +78,7 @@ package struct EmpiricalModel: BaselineModel {
     private func scaled(_ silence: Int64) -> Int64 { Int64(saturating: (Double(silence) * factor).rounded(.down)) }
 
     /// The median gap.
-    package var expectedGap: Int64? { gaps.count > 0 ? gaps.gap(rank: (gaps.count + 1) / 2) : nil }
+    package var expectedGap: Nanoseconds? { gaps.count > 0 ? gaps.gap(rank: (gaps.count + 1) / 2) : nil }
     package var samples: Int { min(observed, gaps.count) }
 }
 

@@ -104,7 +104,7 @@ package struct ExponentialModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) -> Double { policy.phiThreshold }
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         guard mean == nil else { return }
         startAnew()
     }
@@ -131,18 +131,20 @@ package struct ExponentialModel: BaselineModel {
         mean = max(1, sum / (count + priorWeight))
     }
 
-    package func timeout(under threshold: Double) -> Int64? {
+    package func timeout(under threshold: Double) -> Nanoseconds? {
         mean.map { mean in
             .first(near: threshold * perMean * mean) { Self.phi($0, mean: mean, perMean: perMean) >= threshold }
         }
     }
 
-    package func phi(after silence: Int64) -> Double? { mean.map { Self.phi(silence, mean: $0, perMean: perMean) } }
+    package func phi(after silence: Nanoseconds) -> Double? {
+        mean.map { Self.phi(silence, mean: $0, perMean: perMean) }
+    }
     private static func phi(_ silence: Int64, mean: Double, perMean: Double) -> Double {
         Double(max(0, silence)) / mean / perMean
     }
 
-    package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
+    package var expectedGap: Nanoseconds? { mean.map { Int64(saturating: $0) } }
     package var samples: Int { min(observed, window.count) }
 }
 

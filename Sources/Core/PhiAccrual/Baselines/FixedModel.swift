@@ -30,12 +30,12 @@ package struct FixedModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) { interval.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) { interval.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { interval.observe(arrival) }
 
-    package func timeout(under rule: Void) -> Int64? { timeout }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
+    package func timeout(under rule: Void) -> Nanoseconds? { timeout }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { interval.nanoseconds.map { Int64(saturating: $0) } }
     package var samples: Int { 0 }
 }
 

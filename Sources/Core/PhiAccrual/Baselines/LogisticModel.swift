@@ -110,7 +110,7 @@ package struct LogisticModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) -> Double { LogisticTail.quantile(phi: policy.phiThreshold) }
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         hasBegun = true
         sinceTick = 0
         guard window.count == 0 else { return }
@@ -139,19 +139,19 @@ package struct LogisticModel: BaselineModel {
     /// Number of deviations by which a silence exceeds the mean gap plus the acceptable pause.
     private func deviations(_ ticks: Int64) -> Double { (Double(ticks) - (mean + pause)) / deviation }
 
-    package func timeout(under margin: Double) -> Int64? {
+    package func timeout(under margin: Double) -> Nanoseconds? {
         guard hasBegun else { return nil }
         let tick = Int64.first(near: mean + pause + margin * deviation) { deviations($0) >= margin }
         let (instant, overflow) = tick.multipliedReportingOverflow(by: resolution)
         return overflow ? (tick < 0 ? .min : .max) : instant.subtractingSaturated(sinceTick)
     }
 
-    package func phi(after silence: Int64) -> Double? {
+    package func phi(after silence: Nanoseconds) -> Double? {
         guard hasBegun else { return nil }
         return LogisticTail.phi(deviations(sinceTick.addingSaturated(max(0, silence)) / resolution))
     }
 
-    package var expectedGap: Int64? { hasBegun ? Int64(saturating: mean * Double(resolution)) : nil }
+    package var expectedGap: Nanoseconds? { hasBegun ? Int64(saturating: mean * Double(resolution)) : nil }
     package var samples: Int { min(observed, window.count) }
 }
 

@@ -39,7 +39,7 @@ package struct LongestModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) { interval.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) { interval.begin(announcedInterval: announcedInterval) }
 
     package mutating func observe(_ arrival: Arrival) {
         interval.observe(arrival)
@@ -53,14 +53,14 @@ package struct LongestModel: BaselineModel {
         longest = leaving == longest && gap < longest ? gaps.reduce(0, max) : max(longest, gap)
     }
 
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         interval.nanoseconds.map { interval in
             let wanted = max(parameters.factor * Double(longest), parameters.minimum * interval)
             return Int64(saturating: min(wanted, parameters.maximum * interval))
         }
     }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { interval.nanoseconds.map { Int64(saturating: $0) } }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { interval.nanoseconds.map { Int64(saturating: $0) } }
 }
 
 extension LongestModel {

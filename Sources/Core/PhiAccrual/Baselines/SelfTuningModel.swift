@@ -84,7 +84,7 @@ package struct SelfTuningModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) { expected.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) { expected.begin(announcedInterval: announcedInterval) }
 
     package mutating func observe(_ arrival: Arrival) {
         if let timeout = timeout(under: ()) {
@@ -109,11 +109,11 @@ package struct SelfTuningModel: BaselineModel {
         }
     }
 
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.timeout.map { Int64(saturating: $0) } }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { expected.timeout.map { Int64(saturating: $0) } }
     package var samples: Int { expected.samples }
 }
 

@@ -49,7 +49,7 @@ package struct TwoWindowModel: BaselineModel {
     }
     package static func levelRule(for policy: Policy) {}
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         short.begin(announcedInterval: announcedInterval)
         long.begin(announcedInterval: announcedInterval)
     }
@@ -62,11 +62,11 @@ package struct TwoWindowModel: BaselineModel {
         guard let short = short.timeout, let long = long.timeout else { return nil }
         return max(short, long)
     }
-    package func timeout(under rule: Void) -> Int64? {
+    package func timeout(under rule: Void) -> Nanoseconds? {
         expected.map { Int64(saturating: ($0 + margin).rounded(.up)) }
     }
-    package func phi(after silence: Int64) -> Double? { nil }
-    package var expectedGap: Int64? { expected.map { Int64(saturating: $0) } }
+    package func phi(after silence: Nanoseconds) -> Double? { nil }
+    package var expectedGap: Nanoseconds? { expected.map { Int64(saturating: $0) } }
     package var samples: Int { max(short.samples, long.samples) }
 }
 

@@ -50,7 +50,7 @@ package struct NormalModel: BaselineModel {
         NormalTail.quantile(phi: policy.phiThreshold)
     }
 
-    package mutating func begin(announcedInterval: Int64) {
+    package mutating func begin(announcedInterval: Nanoseconds) {
         if announcedInterval > 0 { addPseudoGaps(announcedInterval) }
     }
 
@@ -76,15 +76,15 @@ package struct NormalModel: BaselineModel {
         deviation = max(1, max(floor * mean, variance.squareRoot()))
     }
 
-    package func timeout(under margin: Double) -> Int64? {
+    package func timeout(under margin: Double) -> Nanoseconds? {
         mean.map { Int64(saturating: ($0 + margin * deviation).rounded(.up)) }
     }
 
-    package func phi(after silence: Int64) -> Double? {
+    package func phi(after silence: Nanoseconds) -> Double? {
         mean.map { max(0, -NormalTail.logSurvival((Double(silence) - $0) / deviation) / ln10) }
     }
 
-    package var expectedGap: Int64? { mean.map { Int64(saturating: $0) } }
+    package var expectedGap: Nanoseconds? { mean.map { Int64(saturating: $0) } }
     package var samples: Int { min(observed, window.count) }
 }
 

@@ -126,7 +126,9 @@ import Testing
         #expect(deadline(SelfTuningModel.Parameters()) == .milliseconds(1100))
         #expect(deadline(BertierModel.Parameters()) == .milliseconds(1000))
         #expect(deadline(EmpiricalModel.Parameters()) == .milliseconds(900) + 111_111_112)
-        #expect(deadline(ExponentialModel.Parameters.cassandra) == .milliseconds(900) + 5_341_997_416)  // (2 + 0.9) / 10 s
-        #expect(deadline(ExponentialModel.Parameters.chitchat) == .milliseconds(900) + 14_800_000_000)  // (25 + 0.9) / 14 s
+        // (2 + 0.9) / 10 s
+        #expect(deadline(ExponentialModel.Parameters.cassandra) == .milliseconds(900) + 5_341_997_416)
+        // (25 + 0.9) / 14 s
+        #expect(deadline(ExponentialModel.Parameters.chitchat) == .milliseconds(900) + 14_800_000_000)
     }
 }

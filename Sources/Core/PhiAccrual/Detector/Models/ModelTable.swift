@@ -3,8 +3,8 @@ import PhiBinaryCoding
 /// The models of all nodes, in dense arrays. It is the only part of a detector that is generic over the kind of model.
 ///
 /// The table guarantees that each slot has a model and one state for each level, that each plan has one rule for each level, and that
-/// slots, plans, and groups are numbered without holes. `Models` describes the methods.
-struct ModelTable<Model: ArrivalModel>: Models {
+/// slots, plans, and groups are numbered without holes. `Models` describes the methods, and a `CompiledTable` offers them to the detector.
+struct ModelTable<Model: ArrivalModel>: Sendable {
     private let levelCount: Int
     /// By slot.
     private var models: [Model] = []
@@ -16,7 +16,8 @@ struct ModelTable<Model: ArrivalModel>: Models {
     private var rules: LevelTable<Model.LevelRule>
     /// By the number of the group.
     private var groups: [Model.GroupState]
-    /// It has one element. A function that does not change the table may copy it, so the table holds nothing large.
+    /// The parameters of a new model, and the state of a new group. They are large, and a call may copy the table. So they are the
+    /// only element of an array.
     private var initial: [(model: Model.Parameters, group: Model.GroupState)]
 
     private var parameters: Model.Parameters { initial[0].model }

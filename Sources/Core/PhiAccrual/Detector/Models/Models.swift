@@ -59,7 +59,7 @@ package struct ModelPlace: Sendable {
 
 /// What can happen to the model of a node. `ArrivalModel` describes each step under the name of its method.
 ///
-/// Only `updateLevels` chooses timeouts, so it follows the other steps.
+/// The adaptive model chooses its timeouts only in `updateLevels`, so that step follows the others.
 package enum ModelStep: Sendable {
     /// The model and its levels start anew. A new slot has the next number.
     case reset

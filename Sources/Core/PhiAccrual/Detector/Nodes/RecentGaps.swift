@@ -7,8 +7,8 @@ package struct RecentGaps: Hashable, Sendable {
     /// The exponent and the first two bits of the significand of 1024 as a `Double`.
     private static var microsecond: Int { (1023 + 10) << 2 }
 
-    /// Both times are in nanoseconds. Their difference is limited to between 1 µs and an hour.
-    @inline(__always) mutating func append(_ gap: Int64, expected: Int64) {
+    /// The difference of the two times is limited to between 1 µs and an hour.
+    @inline(__always) mutating func append(_ gap: Nanoseconds, expected: Nanoseconds) {
         let deviation = gap.subtractingSaturated(expected)
         let magnitude = Int(truncatingIfNeeded: abs(Double(deviation)).bitPattern >> 50) &- Self.microsecond
         bytes = bytes << 8 | UInt128(truncatingIfNeeded: min(127, max(1, magnitude)) | (deviation < 0 ? 128 : 0))

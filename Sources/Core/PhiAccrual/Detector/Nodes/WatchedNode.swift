@@ -2,8 +2,8 @@
 struct WatchedNode: Sendable {
     let key: UInt64
     /// Arrival of the newest heartbeat; while the node is `new`, the instant at which it was expected first.
-    var lastArrival: Int64 = 0  // ns
-    var lastSent: Int64?  // ns of the sender's clock
+    var lastArrival: Nanoseconds = 0
+    var lastSent: Nanoseconds?  // on the sender's clock
     // Small fields fill the gap that the optional leaves.
     var state = NodeState()
     /// One bit per level whose budget is infeasible. Only `InfeasibleBudgets` changes them.
@@ -14,7 +14,7 @@ struct WatchedNode: Sendable {
     /// The interval that its newest heartbeat announced; zero if none.
     var announcedInterval = ShortTimeSpan.zero
     /// How much later than expected the sender sent its newest heartbeat, by its own clock.
-    var senderLate: Int64?  // ns
+    var senderLate: Nanoseconds?
     /// Whether `NodeColdState` has a job.
     var isJob = false
     /// Number of the group that it learns with. Only `NodeTable` changes it.
@@ -81,18 +81,18 @@ struct WatchedNode: Sendable {
         state.phase = confirmations < Self.requiredConfirmations ? .learning : .trusted
     }
 
-    /// Nanoseconds since its last arrival; 0 at an earlier instant.
-    @inline(__always) func silence(at now: Int64) -> Int64 { max(0, now.subtractingSaturated(lastArrival)) }
+    /// The time since its last arrival; 0 at an earlier instant.
+    @inline(__always) func silence(at now: Nanoseconds) -> Nanoseconds { max(0, now.subtractingSaturated(lastArrival)) }
 
     /// What a model learns from a fresh heartbeat, before that is recorded.
-    @inline(__always) func arrival(of heartbeat: Heartbeat, silence: Int64, step: Int64) -> Arrival {
-        var sentGap: Int64?
+    @inline(__always) func arrival(of heartbeat: Heartbeat, silence: Nanoseconds, step: Int64) -> Arrival {
+        var sentGap: Nanoseconds?
         if let sent = heartbeat.sent, let lastSent { sentGap = sent.subtractingSaturated(lastSent) }
         return Arrival(gap: silence, step: step, sentGap: sentGap, announcedInterval: heartbeat.announcedInterval)
     }
 
     /// Compares a heartbeat with the newest accepted one.
-    func order(_ heartbeat: Heartbeat, expectedInterval: Int64) -> HeartbeatOutcome {
+    func order(_ heartbeat: Heartbeat, expectedInterval: Nanoseconds) -> HeartbeatOutcome {
         guard state.phase != .new else { return .fresh }
         guard heartbeat.incarnation == incarnation else {
             return heartbeat.isOfLaterStart(than: incarnation) ? .fresh : .staleIncarnation
@@ -125,7 +125,7 @@ struct WatchedNode: Sendable {
         guard heartbeat.sequence == 0, heartbeat.incarnation == incarnation, !isProbed(by: heartbeat),
             heartbeat.report == .alive, let sent = heartbeat.sent, let lastSent
         else { return false }
-        let second: Int64 = 1_000_000_000
+        let second: Nanoseconds = 1_000_000_000
         let age = Float(sequence) * announcedInterval.value
         // Some senders repeat a heartbeat with a new send time. No program is restarted and connected so quickly.
         let shortestRestart = second / 100
@@ -163,14 +163,14 @@ struct WatchedNode: Sendable {
 
     /// Whether a heartbeat ends the first gap of a young node far too soon. The one before was then sent earlier, and repeated when the
     /// detector subscribed. As a gap, the rest of that interval would make the node's timeouts too short.
-    func mayFollowRepetition(_ heartbeat: Heartbeat, silence: Int64) -> Bool {
+    func mayFollowRepetition(_ heartbeat: Heartbeat, silence: Nanoseconds) -> Bool {
         let isFirstGap = senderLate == nil && lastSent != nil && confirmations < Self.establishedHeartbeats
         return isFirstGap && silence < heartbeat.announcedInterval / 4 * 3
     }
 
     /// Applies only the number of a fresh heartbeat that arrived at the same instant as the one before and changes no
     /// verdict, so that no heartbeat counts as missing. Returns false if the heartbeat must be applied in full.
-    mutating func coalesce(_ heartbeat: Heartbeat, at now: Int64) -> Bool {
+    mutating func coalesce(_ heartbeat: Heartbeat, at now: Nanoseconds) -> Bool {
         guard now == lastArrival, state.isTrusted, heartbeat.incarnation == incarnation, !heartbeat.isLeaving,
             !flags.contains(.closed)
         else { return false }
@@ -180,8 +180,8 @@ struct WatchedNode: Sendable {
     }
 
     /// The largest plausible step of a sequence: one day of heartbeats, and at least 1000.
-    static func plausibleJump(expectedInterval: Int64) -> Int64 {
-        let day: Int64 = 86_400_000_000_000
+    static func plausibleJump(expectedInterval: Nanoseconds) -> Int64 {
+        let day: Nanoseconds = 86_400_000_000_000
         return max(1000, expectedInterval > 0 ? day / expectedInterval : 0)
     }
 }

@@ -366,6 +366,7 @@ struct SilenceClocks: Sendable {
         while let slot = wheel.firstDue(at: now.nanoseconds) {
             let due = armedInstant(of: slot)
             let plain = plainExpiry(slot, nodes[slot], timeout: nodes.timeoutOfPolicy(slot, 0), at: due)
+            assert(plain == nil || plain == deadline(slot, 0, in: nodes, at: due)?.expiry, "the shortcut is right")
             let next = plain ?? nextChange(slot, in: nodes, at: due)
             if next <= due { return (slot, due) }
             wheel.schedule(slot, at: next.nanoseconds)
