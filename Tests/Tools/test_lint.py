@@ -29,7 +29,7 @@ class Lint(unittest.TestCase):
             (self.root / name).write_text(text)
 
     def exempt(self, *names):
-        self.write({"tools/lint-exempt.txt": "".join(f"{name}\n" for name in names)})
+        self.write({"tools/linting/lint-exempt.txt": "".join(f"{name}\n" for name in names)})
 
     def expect(self, *failing):
         done = subprocess.run([LINT, "--root", self.root, "--release", "HEAD"], capture_output=True, text=True, check=False)
