@@ -21,9 +21,9 @@ package enum BenchmarkFigures {
     }
 
     /// The row `phi` of `tools/bench --direct --nodes N`.
-    package static let direct = Curve([(100, 327), (1_000, 147), (9_000, 28)])
+    package static let direct = Curve([(100, 93), (1_000, 42), (9_000, 17)])
     /// The row `phi behind it`. The last point is that of `tools/bench --fleet 1000000`.
-    package static let relayed = Curve([(100, 277), (1_000, 102), (9_000, 15), (1_000_000, 1)])
+    package static let relayed = Curve([(100, 101), (1_000, 40), (9_000, 7), (1_000_000, 1)])
 
     /// libzmq's buffers. They reach this size after 512 messages.
     package static let bytesPerConnection = 56_400.0

@@ -1,0 +1,128 @@
+"""Counts the alerts that traces would have caused with the defaults, by what each trace says about their cause. It prints the table of
+docs/explanation/quality.md for these traces.
+
+    tools/bench --alerts recordings/*.csv.gz
+
+A file NAME.truth.csv beside NAME.csv.gz lists the known outages, with the columns node, down_from_ns, and down_to_ns.
+'phi replay' says how many alerts there are, and its events say which silences were long enough. The tool fails if the two disagree.
+"""
+import argparse
+import csv
+import json
+import math
+import subprocess
+import sys
+import tempfile
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+
+# The waits of docs/explanation/incidents.md, in seconds.
+USUAL_WAIT = 10
+LONGEST_STALL = 60
+STALL_MEMORY = 30 * 86_400
+MIN_NODES_OF_DOMAIN = 3
+CAUSES = ["known outage", "trace ends", "long silence", "short silence"]
+
+
+@dataclass
+class Suspicion:
+    """One of the first level. Times are seconds of the trace."""
+    node: str
+    last_heard: float
+    start: float
+    end: float = math.inf
+    is_long: bool = False  # the level evict has suspected the node too
+
+
+def read_suspicions(events: Iterable[str]) -> list[Suspicion]:
+    suspicions: list[Suspicion] = []
+    present: dict[str, Suspicion] = {}
+    for event in map(json.loads, events):
+        if event["kind"] != "transition":
+            continue
+        node = event["node"]
+        time = datetime.fromisoformat(event["at"][:26] + "+00:00").timestamp()
+        if event["to"] == "suspected" and event["level"] == "suspect":
+            present[node] = Suspicion(node, time - event["silence_seconds"], time)
+            suspicions.append(present[node])
+        elif event["to"] == "suspected":
+            present[node].is_long = True
+        elif node in present and event["level"] == "suspect":
+            present.pop(node).end = time
+    return suspicions
+
+
+def alerts(suspicions: list[Suspicion]) -> list[Suspicion]:
+    """The suspicions that lasted for their wait. All nodes of a trace are one group."""
+    def has_failed_domain(suspicion: Suspicion) -> bool:
+        due = suspicion.start + USUAL_WAIT
+        return due <= suspicion.end and sum(other.start <= due < other.end for other in suspicions) >= MIN_NODES_OF_DOMAIN
+
+    stalls = [each.end for each in suspicions if each.end - each.last_heard <= LONGEST_STALL and not has_failed_domain(each)]
+    lasting = []
+    for suspicion in suspicions:
+        due = suspicion.start + USUAL_WAIT
+        if any(due - STALL_MEMORY <= stall <= due for stall in stalls) and not has_failed_domain(suspicion):
+            due = max(due, suspicion.last_heard + LONGEST_STALL)
+        if suspicion.end >= due:
+            lasting.append(suspicion)
+    return lasting
+
+
+def known_outages(trace: Path) -> list[tuple[str, float]]:
+    """The node and the middle of each."""
+    truth = trace.with_name(trace.name.split(".")[0] + ".truth.csv")
+    if not truth.exists():
+        return []
+    with truth.open(encoding="utf-8-sig", newline="") as file:
+        return [(row["node"], (int(row["down_from_ns"]) + int(row["down_to_ns"])) / 2e9) for row in csv.DictReader(file)]
+
+
+def cause(alert: Suspicion, outages: list[tuple[str, float]]) -> str:
+    if any(node == alert.node and alert.last_heard <= middle <= alert.end for node, middle in outages):
+        return "known outage"
+    if alert.end == math.inf:
+        return "trace ends"
+    return "long silence" if alert.is_long else "short silence"
+
+
+def examine(phi: Path, trace: Path) -> tuple[float, int, Counter[str]]:
+    """The days watched, summed over nodes, the false suspicions, and the alerts by cause."""
+    with tempfile.NamedTemporaryFile("r") as events:
+        replay = subprocess.run([phi, "replay", trace, "--json", "--events", events.name], capture_output=True, text=True, check=False)
+        if replay.returncode:
+            sys.exit(f"tools/bench: {replay.stderr.strip()}")
+        suspicions = read_suspicions(Path(events.name).read_text().splitlines())
+    report = json.loads(replay.stdout)
+    lasting = alerts(suspicions)
+    # The last suspicions may begin too late to alert before the trace ends.
+    for suspicion in reversed([each for each in lasting if each.end == math.inf]):
+        if len(lasting) > report["alerts"]:
+            lasting.remove(suspicion)
+    if len(lasting) != report["alerts"]:
+        sys.exit(f"tools/bench: 'phi replay {trace}' counts {report['alerts']} alerts, but its events show {len(lasting)}")
+    outages = known_outages(trace)
+    return report["observed_seconds"] / 86_400, report["mistakes"], Counter(cause(alert, outages) for alert in lasting)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("phi", type=Path)
+    parser.add_argument("traces", metavar="TRACE", nargs="+", type=Path)
+    options = parser.parse_args()
+
+    def print_row(name: str, days: float, mistakes: int, counts: Counter[str]) -> None:
+        print(f"{name:36}{days:10.2f}{mistakes:18}" + "".join(f"{counts[each]:15}" for each in CAUSES))
+
+    print(f"{'':36}{'node-days':>10}{'false suspicions':>18}" + "".join(f"{each:>15}" for each in CAUSES))
+    rows = []
+    for trace in options.traces:
+        rows.append(examine(options.phi, trace))
+        print_row(trace.name, *rows[-1])
+    print_row("all", sum(row[0] for row in rows), sum(row[1] for row in rows), sum((row[2] for row in rows), Counter()))
+
+
+main()
