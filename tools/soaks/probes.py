@@ -24,7 +24,7 @@ def probe(run, name, targets, detector, *options):
 def lateness(run):
     """By how many milliseconds each probe began later than the most punctual one of its target. A heartbeat says when it began."""
     offsets = collections.defaultdict(list)
-    for path in (run.folder / "recording").glob("*.phirec"):  # Sources/Analysis/Recordings/Recordings.docc/Recordings.md has the layout
+    for path in (run.folder / "recording").glob("*.phirec"):  # docs/reference/recordings.md has the layout
         data, place = path.read_bytes(), 12
         while place < len(data):
             size, kind = struct.unpack_from("<IB", data, place)

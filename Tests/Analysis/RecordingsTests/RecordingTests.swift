@@ -32,7 +32,7 @@ import Testing
     @Test func `has the bytes that its documentation shows`() throws {
         let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent(
-                "Sources/Analysis/Recordings/Recordings.docc/Recordings.md")
+                "docs/reference/recordings.md")
         let example = try #require(String(contentsOf: page, encoding: .utf8).components(separatedBy: "```text\n").last)
         let shown = example.components(separatedBy: "```")[0].split(separator: "\n").flatMap { line in
             line.split(separator: " ").prefix { $0.count == 2 }.compactMap { UInt8($0, radix: 16) }
