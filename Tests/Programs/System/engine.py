@@ -41,6 +41,9 @@ class Engine:
         self.mounts = self.make_root()
         self.addresses = (f"192.0.2.{number}" for number in itertools.count(2))
         self.running = []
+        # A link would get an IPv6 address a second or two after it is up. Chromium then aborts its requests, as after any change of the network.
+        for setting in Path("/proc/sys/net/ipv6/conf/default").glob("disable_ipv6"):
+            setting.write_text("1")
         check("ip", "-batch", "-", input=f"link add bridge0 type bridge\naddr add {GATEWAY}/24 dev bridge0\nlink set bridge0 up\n")
 
     def make_root(self):
