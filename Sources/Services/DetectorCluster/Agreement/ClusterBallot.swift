@@ -4,6 +4,14 @@ import PhiClient
 /// Counts the opinions on one node. Every detector comes to the same result from the same keys.
 ///
 /// A verdict needs a majority of the detectors that have a vote on the node. Unlike the fixed quorum of a reader, that may be one vote alone.
+///
+/// An owner has no vote on a node while:
+/// - it has not yet read the pauses, tunings, and jobs of the cluster;
+/// - it is still learning the node, has been unable to receive heartbeats for a second, or is deaf;
+/// - it holds the suspicions of the node's group, unless all voters hold them;
+/// - it still trusts a node that the cluster suspects, but has had no heartbeat since. It may only have a longer timeout;
+/// - it has just registered, and suspects a node that the cluster trusts. Its suspicion may be out of date, so it waits for 5 s plus the
+///   node's timeout. A goodbye or a newly reported failure counts at once, as does a connection that closes after those 5 s.
 struct ClusterBallot {
     /// An owner of the node, or another detector that still has an opinion.
     struct Voter {

@@ -1,7 +1,9 @@
 import PhiAccrual
 import PhiDetectorService
 
-/// The keys of one cluster in etcd. `docs/reference/cluster.md` describes their values.
+/// The keys of one cluster in etcd. All values are JSON. `docs/reference/cluster.md` describes the keys on which programs may rely.
+///
+/// A key is never deleted unless its comment says so.
 struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
@@ -16,26 +18,45 @@ struct ClusterKeys: Sendable {
 
     init(cluster: String) { prefix = "/phi/\(cluster)/" }
 
+    /// Holds the `ClusterDefinition`.
     var definition: String { prefix + "cluster" }
+    /// Holds the highest life of a forgotten node. New nodes begin above it.
     var formerLife: String { prefix + "life" }
+    /// Names the detector that wrote the last batch. Each detector reads it once a second, to prove that its watch has not stalled.
     var lastWriter: String { prefix + "last-writer" }
+    /// Names the detector that sends the alerts. It is deleted with that detector's lease.
     var sender: String { prefix + "sender" }
+    /// Holds the open incidents, which a detector continues when it starts. Beyond 500 kB, the detector groups the dead nodes by itself.
     var incidents: String { prefix + "incidents" }
+    /// Holds what receivers have acknowledged. Beyond 500 kB, a new sender repeats all open alerts instead.
     var alerts: String { prefix + "alerts" }
+    /// Holds the address of a detector's `listen`. The key of a missing detector is deleted when a new one joins, or three are left.
     func member(_ name: String) -> String { "\(prefix)members/\(name)" }
+    /// Says when a detector stopped cleanly. It is deleted when the detector is back, or is no member any more.
     func stop(of detector: String) -> String { "\(prefix)stopped/\(detector)" }
     func record(_ name: SharedRecord.Name) -> String { prefix + name.key }
     var detectors: KeyRange { .below(prefix + "detectors/") }
+    /// Holds a `Registration`. It is deleted with the detector's lease of 5 s, or when the detector stops.
     func detector(_ name: String) -> String { detectors.start + name }
+    /// Holds the event `begins` of a hold that most detectors have. It is deleted when no detector has that hold.
     func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
     var leaders: KeyRange { .below(prefix + "leader/") }
     func leader(_ group: GroupName) -> String { "\(prefix)leader/\(group)" }
+    /// Describes the process that has claimed a token, and says whether it has ended cleanly. The claim is about the present token
+    /// unless the leader's key has a higher revision. It is deleted when no node of the group is present.
     func claim(_ group: GroupName) -> String { "\(prefix)claims/\(group)" }
+    /// Describes a running `phi lead --node`. It is deleted with its lease of 10 s, or when the process stops.
     func candidate(_ id: String, in group: GroupName) -> String { "\(prefix)candidates/\(group)/\(id)" }
+    /// Holds a `NodeRecord`. It is deleted when the node is forgotten.
     func node(_ node: NodeIdentity) -> String { "\(prefix)nodes/\(node)" }
     func opinions(on node: NodeIdentity) -> KeyRange { .below("\(prefix)opinions/\(node)/") }
+    /// Holds an `Opinion`. It is deleted when its detector no longer watches the node, or by another detector after the writer's lease
+    /// has expired.
     func opinion(on node: NodeIdentity, of detector: String) -> String { opinions(on: node).start + detector }
+    /// Holds a `MemberReport`. It is deleted with the detector's lease.
     func report(of detector: String) -> String { "\(prefix)reports/\(detector)" }
+    /// Each key holds pings of a job, which all detectors apply in the order of the keys' revisions. A key is deleted when the job's
+    /// shared record includes it, except for the last two keys.
     func runs(of node: NodeIdentity) -> KeyRange { .below("\(prefix)runs/\(node)/") }
     /// Detectors before version 0.6 pass pings on through these keys.
     var pings: KeyRange { .below(prefix + "pings/") }
@@ -47,10 +68,12 @@ struct ClusterKeys: Sendable {
     var feed: KeyRange { .below(prefix + "verdicts/") }
     var all: KeyRange { .below(prefix) }
     var nodeNotices: KeyRange { .below("\(feed.start)-/node/") }
+    /// Holds the last transition. It is deleted when the node is forgotten, as is the notice of its last restart.
     func verdict(on node: NodeIdentity, level: String) -> String { "\(feed.start)\(level)/\(node)" }
     func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
     /// Notices about nodes that may have no other key. They share 2,048 keys, so a later one replaces an earlier one at some time.
     func nodeNotice(_ number: Int64) -> String { "\(nodeNotices.start)\(number % 2048)" }
+    /// Holds the last notices about pauses, incidents, and downtimes. Detectors read the revisions of this key for their histories.
     var history: String { "\(feed.start)-/history" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 

@@ -3,7 +3,9 @@ import PhiDetectorService
 import PhiHeartbeatProtocol
 import PhiPlatformFoundation
 
-// The keys and values of shared records. `docs/reference/cluster.md` describes them.
+// The keys and values of shared records. A key is deleted when its pause ends, its tuning is unset, its invitation is revoked, or its job
+// is forgotten. The key of a forgotten node is deleted after 30 days. The key of a secret stays, and a removal leaves its line empty.
+// No line contains a secret itself.
 
 extension SharedRecord.Name {
     /// Below the prefix of the cluster.

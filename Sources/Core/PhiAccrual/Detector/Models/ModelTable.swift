@@ -130,6 +130,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         for level in 0..<levelCount where Model.isBudgetInfeasible(in: levels[place.slot, level]) {
             infeasibleLevels |= 1 &<< UInt8(truncatingIfNeeded: level)
         }
+        // This repeats `timeout(ofLevel:at:)`, because a call of that method would make each heartbeat slower.
         return Outlook(
             expectedGap: models[place.slot].expectedGap,
             firstTimeout: models[place.slot].timeout(under: rules[Int(place.plan), 0], in: levels[place.slot, 0]),
