@@ -7,7 +7,10 @@ A file NAME.truth.csv beside NAME.csv.gz lists the known outages, with the colum
 'phi replay' says how many alerts there are, and its events say which silences were long enough. The tool fails if the two disagree.
 """
 import argparse
+import codecs
+import contextlib
 import csv
+import io
 import json
 import math
 import subprocess
@@ -18,12 +21,14 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 # The waits of docs/explanation/incidents.md, in seconds.
 USUAL_WAIT = 10
 LONGEST_STALL = 60
 STALL_MEMORY = 30 * 86_400
 MIN_NODES_OF_DOMAIN = 3
+OUTAGE_COLUMNS = ["node", "down_from_ns", "down_to_ns"]
 CAUSES = ["known outage", "trace ends", "long silence", "short silence"]
 
 
@@ -37,12 +42,10 @@ class Suspicion:
     is_long: bool = False  # the level evict has suspected the node too
 
 
-def read_suspicions(events: Iterable[str]) -> list[Suspicion]:
+def read_suspicions(transitions: Iterable[dict[str, Any]]) -> list[Suspicion]:
     suspicions: list[Suspicion] = []
     present: dict[str, Suspicion] = {}
-    for event in map(json.loads, events):
-        if event["kind"] != "transition":
-            continue
+    for event in transitions:
         node = event["node"]
         time = datetime.fromisoformat(event["at"][:26] + "+00:00").timestamp()
         if event["to"] == "suspected" and event["level"] == "suspect":
@@ -72,13 +75,40 @@ def alerts(suspicions: list[Suspicion]) -> list[Suspicion]:
     return lasting
 
 
-def known_outages(trace: Path) -> list[tuple[str, float]]:
+def seconds(nanoseconds: str) -> float:
+    with contextlib.suppress(ValueError):
+        if math.isfinite(number := float(nanoseconds)):
+            return number / 1e9
+    raise ValueError(f"expected nanoseconds, but found {nanoseconds!r}")
+
+
+def read_outage(row: dict[str, str], nodes: set[str]) -> tuple[str, float]:
+    node, first, last = (row.get(column, "") for column in OUTAGE_COLUMNS)
+    if node not in nodes:
+        raise ValueError(f"the trace has no node {node!r}")
+    start, end = seconds(first), seconds(last)
+    if end < start:
+        raise ValueError("the outage ends before it begins")
+    return node, (start + end) / 2
+
+
+def known_outages(trace: Path, nodes: set[str]) -> list[tuple[str, float]]:
     """The node and the middle of each."""
     truth = trace.with_name(trace.name.split(".")[0] + ".truth.csv")
     if not truth.exists():
         return []
-    with truth.open(encoding="utf-8-sig", newline="") as file:
-        return [(row["node"], (int(row["down_from_ns"]) + int(row["down_to_ns"])) / 2e9) for row in csv.DictReader(file)]
+    data = truth.read_bytes()
+    text = data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig", errors="replace")
+    separator = max(",;\t", key=text.partition("\n")[0].count)
+    reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
+    try:
+        header = [name.strip().lower() for name in next(reader, [])]
+        if not set(OUTAGE_COLUMNS) <= set(header):
+            raise ValueError("expected a header with the columns node, down_from_ns, and down_to_ns")
+        rows = ([cell.strip() for cell in row] for row in reader)
+        return [read_outage(dict(zip(header, row, strict=False)), nodes) for row in rows if any(row)]
+    except (ValueError, csv.Error) as error:
+        sys.exit(f"tools/bench: {truth}, line {max(1, reader.line_num)}: {error}")
 
 
 def cause(alert: Suspicion, outages: list[tuple[str, float]]) -> str:
@@ -95,7 +125,8 @@ def examine(phi: Path, trace: Path) -> tuple[float, int, Counter[str]]:
         replay = subprocess.run([phi, "replay", trace, "--json", "--events", events.name], capture_output=True, text=True, check=False)
         if replay.returncode:
             sys.exit(f"tools/bench: {replay.stderr.strip()}")
-        suspicions = read_suspicions(Path(events.name).read_text().splitlines())
+        transitions = [event for event in map(json.loads, Path(events.name).read_text().splitlines()) if event["kind"] == "transition"]
+    suspicions = read_suspicions(transitions)
     report = json.loads(replay.stdout)
     lasting = alerts(suspicions)
     # The last suspicions may begin too late to alert before the trace ends.
@@ -104,7 +135,7 @@ def examine(phi: Path, trace: Path) -> tuple[float, int, Counter[str]]:
             lasting.remove(suspicion)
     if len(lasting) != report["alerts"]:
         sys.exit(f"tools/bench: 'phi replay {trace}' counts {report['alerts']} alerts, but its events show {len(lasting)}")
-    outages = known_outages(trace)
+    outages = known_outages(trace, {event["node"] for event in transitions})
     return report["observed_seconds"] / 86_400, report["mistakes"], Counter(cause(alert, outages) for alert in lasting)
 
 
