@@ -161,8 +161,10 @@ extension Receiver {
         let opening = Delivery(receiver: self, origin: origin, messages: messages, isTest: true)
         if let failure = sender.send(opening, at: time).failure { return failure }
         guard !kind.traits.needsRepeats else { return nil }
-        var end = Message(.closed, incident.ended(.recovered, summary: "The test message from Phi has ended", at: time))
+        let later = Timestamp(unixNanoseconds: WallClock.now)
+        var end = Message(
+            .closed, incident.ended(.recovered, summary: "The test message from Phi has ended", at: later))
         end.thread = opening.id
-        return sender.send(Delivery(receiver: self, origin: origin, messages: [end], isTest: true), at: time).failure
+        return sender.send(Delivery(receiver: self, origin: origin, messages: [end], isTest: true), at: later).failure
     }
 }

@@ -228,7 +228,8 @@ def receivers():
 
     test = subprocess.run([PHI, "detect", "--config", "detector.yaml", "--test-notify"], text=True, capture_output=True, check=False)
     assert (test.returncode, test.stdout.count(": delivered")) == (1, 6) and "moved: failed: it answered with status 302" in test.stdout, test
-    server.incident("closed", "test")
+    trial = server.incident("closed", "test")
+    assert trial["began"] < trial["ended"], trial
 
 
 def watcher(server, *source):
