@@ -34,7 +34,7 @@ struct PauseCommand: ParsableCommand {
     var time: Duration?
     @Option(help: ArgumentHelp("End of the pause: 06:00, or '2026-12-19 06:00'.", valueName: "time"))
     var until: String?
-    @Flag(help: "End the pause of a node when it was started again and has sent three heartbeats.")
+    @Flag(help: "End the pause of a node when it has been away, and has then sent three heartbeats.")
     var untilHeard = false
     @Option(help: ArgumentHelp("Reason, which the events contain.", valueName: "text"))
     var reason = ""

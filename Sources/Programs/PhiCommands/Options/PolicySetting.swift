@@ -27,7 +27,7 @@ struct ThresholdOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Suspect a node when φ reaches this number, within the level's minimum and maximum timeout. 'auto' lets the threshold adapt again. "
-                + "For another level than the first, write --threshold evict=6.", valueName: "phi"))
+                + "For another level than the first, give a value such as evict=6.", valueName: "phi"))
     var threshold: String?
 
     /// The threshold together with another setting, which may add bounds.

@@ -2,8 +2,6 @@ import PhiAccrual
 import PhiDetectorService
 
 /// The keys of one cluster in etcd. All values are JSON. `docs/reference/cluster.md` describes the keys on which programs may rely.
-///
-/// A key is never deleted unless its comment says so.
 struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
@@ -30,7 +28,8 @@ struct ClusterKeys: Sendable {
     var incidents: String { prefix + "incidents" }
     /// Holds what receivers have acknowledged. Beyond 500 kB, a new sender repeats all open alerts instead.
     var alerts: String { prefix + "alerts" }
-    /// Holds the address of a detector's `listen`. The key of a missing detector is deleted when a new one joins, or three are left.
+    /// Holds the address of a detector's `listen`. The key of a missing detector is deleted when a new one joins, or while
+    /// enough detectors are registered.
     func member(_ name: String) -> String { "\(prefix)members/\(name)" }
     /// Says when a detector stopped cleanly. It is deleted when the detector is back, or is no member any more.
     func stop(of detector: String) -> String { "\(prefix)stopped/\(detector)" }
