@@ -3,6 +3,7 @@ import contextlib
 import functools
 import http.client
 import http.server
+import itertools
 import json
 import re
 import struct
@@ -210,6 +211,13 @@ def churn(run: Run) -> None:
     jobs = run.enter_context(contextlib.closing(http.client.HTTPConnection(detector.address, timeout=60)))
     rack_size, racks, steps = 200, 2 * NAMES_PER_WEEK // 200, 8
     sizes: list[tuple[float, float]] = []
+    sequences = itertools.count()
+
+    def is_paged(rack: int) -> bool:
+        # A connection that carried nothing more would be a failed relay, and the page would be about that and not about the rack.
+        sender.send([heartbeat("survivors/one", next(sequences), interval=3600)])
+        return str(rack) in Webhook.paged_racks
+
     for rack in range(1, racks + 1):
         # The nodes of every fourth rack die. The others end with a goodbye.
         labels = json.dumps({"rack": f"r{rack}"}).encode()
@@ -224,7 +232,7 @@ def churn(run: Run) -> None:
             jobs.getresponse().read()
         until("the detector to keep up", lambda: detector.get("status")["nodes"] < 20_000, detector.program)
         if dies:
-            until(f"a page for rack {rack}", functools.partial(Webhook.paged_racks.__contains__, str(rack)), detector.program)
+            until(f"a page for rack {rack}", functools.partial(is_paged, rack), detector.program)
         if rack % (racks // steps) == 0:
             disk = sum(file.stat().st_size for file in (run.folder / "state").iterdir()) / 1e6
             sizes.append((detector.program.megabytes("Anonymous"), disk))
