@@ -106,6 +106,26 @@ def test_a_relay_that_fails_is_one_alert_with_its_address(run, ending):
     assert len(messages(run, "opened")) == 2
 
 
+def test_new_nodes_behind_a_blamed_relay_get_their_own_page(run):
+    watcher = detector(run, endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+    _, endpoint = relay_to(run, watcher.endpoints["heartbeats"])
+
+    def start_and_freeze(group):
+        """The incident that opens when the three nodes of a new group have fallen silent."""
+        nodes = [run.start(*beat(run, f"{group}/node-{number}", "--every=500ms", "--to", endpoint)) for number in range(3)]
+        await_nodes(watcher, "trusted", 3)
+        for node in nodes:
+            node.send_signal(signal.SIGSTOP)
+        return until(f"a page for {group}", lambda: next(
+            (each["data"] for each in messages(run, "opened") if f"{group}/node-0" in each["data"]["nodes"]), None))
+
+    first = start_and_freeze("old")
+    second = start_and_freeze("new")
+    assert first["id"] != second["id"]
+    if "old/node-0" in second["nodes"]:
+        pytest.xfail("known loss: only an old node that returns clears a relay, so its next page counts the old nodes again")
+
+
 def test_a_failure_arrives_although_the_link_of_its_relay_was_cut(run):
     port = free_port()
     detector(run, endpoints={"heartbeats": f"tcp://127.0.0.1:{port}"})
