@@ -83,6 +83,7 @@ def seconds(nanoseconds: str) -> float:
 
 
 def read_outage(row: dict[str, str], nodes: set[str]) -> tuple[str, float]:
+    """The node of an outage, and its middle in seconds."""
     node, first, last = (row.get(column, "") for column in OUTAGE_COLUMNS)
     if node not in nodes:
         raise ValueError(f"the trace has no node {node!r}")
@@ -92,14 +93,21 @@ def read_outage(row: dict[str, str], nodes: set[str]) -> tuple[str, float]:
     return node, (start + end) / 2
 
 
+def read_text(file: Path) -> str:
+    """Windows programs may save a file in UTF-16, and then begin it with a byte order mark."""
+    data = file.read_bytes()
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return data.decode("utf-16" if is_utf16 else "utf-8-sig", errors="replace")
+
+
 def known_outages(trace: Path, nodes: set[str]) -> list[tuple[str, float]]:
-    """The node and the middle of each."""
+    """The outages in the list beside the trace, if it has one. A bad list ends the program."""
     truth = trace.with_name(trace.name.split(".")[0] + ".truth.csv")
     if not truth.exists():
         return []
-    data = truth.read_bytes()
-    text = data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig", errors="replace")
-    separator = max(",;\t", key=text.partition("\n")[0].count)
+    text = read_text(truth)
+    first_line = text.partition("\n")[0]
+    separator = max(",;\t", key=first_line.count)  # the most frequent one
     reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
     try:
         header = [name.strip().lower() for name in next(reader, [])]
