@@ -25,11 +25,13 @@ from .stage import Process, Stage
 from .upgrades import (
     stored_access,
     stored_alerts,
+    stored_claims,
     stored_cluster,
     stored_groups,
     stored_jobs,
     stored_nodes,
     stored_reminders,
+    stored_senders,
 )
 from .web import ping
 
@@ -323,6 +325,30 @@ def reminders(stage: Stage, target: Path) -> None:
         pack(stage.folder / name, target / name)
 
 
+def working_relay(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_senders.run_working_relay(stage)
+    pack(stage.folder / "state", target)
+
+
+def silent_relay(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_senders.run_silent_relay(stage)
+    for name in ("state", "recording", "requests"):
+        pack(stage.folder / name, target / name)
+
+
+def targets(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_senders.run_targets(stage)
+    pack(stage.folder / "state", target)
+
+
+def claims(stage: Stage, target: Path) -> None:
+    stored_claims.run_claim(stage)
+    pack(stage.folder / "values", target / "values")
+
+
 def members(stage: Stage, target: Path) -> None:
     """The addresses that a gossip agent has saved of another one."""
     # A later run calls the saved address. No other test listens on that host.
@@ -367,6 +393,7 @@ MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "invitations": ("0.5.0", invited), "shared-records": ("0.5.0", shared_records),
     "groups": ("0.6.0", groups), "access": ("0.6.0", access), "shared-pings": ("0.6.0", shared_pings),
     "nodes": ("0.7.0", nodes), "reminders": ("0.7.0", reminders),
+    "working-relay": ("0.8.0", working_relay), "silent-relay": ("0.8.0", silent_relay), "targets": ("0.8.0", targets), "claims": ("0.8.0", claims),
 }
 
 

@@ -29,14 +29,18 @@ def connect(stage: Stage, kind: int, endpoint: str) -> "zmq.Socket[bytes]":
 
 
 class StagedDetector(Detector):
-    """The stage notes what it answers. The same `name` gives the same sockets."""
+    """The stage notes what it answers. The same `name` gives the same socket files, unless `heartbeats` names another endpoint."""
 
-    def __init__(self, stage: Stage, command: str, name: str = "detector", serves: bool = False, launcher: Sequence[object] = ()) -> None:
+    def __init__(
+            self, stage: Stage, command: str, name: str = "detector", serves: bool = False, launcher: Sequence[object] = (),
+            heartbeats: str = "") -> None:
         self.stage = stage
         subcommand, *options = shlex.split(command)
         endpoints = {"http": "127.0.0.1:*"} if serves else {}
+        if heartbeats:
+            endpoints["heartbeats"] = heartbeats
         super().__init__(stage.workspace, *options, "--log=json", command=subcommand, name=name, launcher=launcher, endpoints=endpoints)
-        self.heartbeats = self.endpoints["heartbeats"]
+        self.heartbeats = self.at["heartbeats"] if heartbeats else self.endpoints["heartbeats"]
         self.events = self.endpoints["events"]
         self.control = self.endpoints["control"]
         self.asking = f"--control {self.control} --timeout {PATIENCE}s"
@@ -73,10 +77,19 @@ class StagedDetector(Detector):
                 yield response
 
 
+class Relay:
+    """A `phi relay` in front of a detector. Nodes connect to it as they do to a detector."""
+
+    def __init__(self, detector: StagedDetector) -> None:
+        self.stage = detector.stage
+        self.heartbeats = f"ipc://{self.stage.folder}/relay-{next(NUMBERS)}"
+        self.program = self.stage.start(f"relay --from {self.heartbeats} --to {detector.heartbeats}")
+
+
 class Node:
     """Sends heartbeats in the long form when it is asked to, over one connection to each detector."""
 
-    def __init__(self, name: str, *detectors: StagedDetector, labels: bytes = b'{"zone":"a"}') -> None:
+    def __init__(self, name: str, *detectors: StagedDetector | Relay, labels: bytes = b'{"zone":"a"}') -> None:
         self.name, self.incarnation, self.sequence = name, int(time.time()), -1
         self.labels = labels
         self.sent = 0

@@ -18,6 +18,7 @@ from .scenes import (
     of_jobs,
     of_many,
     of_operators,
+    of_senders,
     of_sharing,
 )
 from .stage import Stage
@@ -33,7 +34,7 @@ SCENES: dict[Script, str] = {
     of_many.gossip: "0.2.0", of_files.variables: "0.1.0", of_files.synthetic: "0.1.0",
     of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0", of_jobs.jobs: "0.4.0", of_operators.statuses: "0.5.0",
     of_jobs.runs: "0.6.0", of_fleets.groups: "0.6.0", of_fleets.members: "0.6.0", of_fleets.selections: "0.6.0",
-    of_incidents.reminders: "0.7.0",
+    of_incidents.reminders: "0.7.0", of_senders.senders: "0.8.0",
 }
 # The parts that need an optimised program, or take minutes. They run only if they are named.
 SLOW = (of_files.synthetic.__name__, "killed-starts")

@@ -21,11 +21,13 @@ from .stage import Stage
 from .upgrades import (
     stored_access,
     stored_alerts,
+    stored_claims,
     stored_cluster,
     stored_groups,
     stored_jobs,
     stored_nodes,
     stored_reminders,
+    stored_senders,
 )
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
@@ -353,6 +355,26 @@ def reminders(stage: Stage, folder: Path) -> dict[str, object]:
     return stored_reminders.continue_reminders(stage, json.loads(unpacked(folder / "requests")))
 
 
+def working_relay(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder)
+    return stored_senders.find_working_relay(stage)
+
+
+def silent_relay(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    unpack(folder / "recording", stage.folder / "recording")
+    return stored_senders.find_silent_relay(stage, json.loads(unpacked(folder / "requests")))
+
+
+def targets(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder)
+    return stored_senders.find_targets(stage)
+
+
+def claims(stage: Stage, folder: Path) -> dict[str, object]:
+    return stored_claims.find_claim(stage, json.loads(unpacked(folder / "values")))
+
+
 def members(stage: Stage, folder: Path) -> dict[str, object]:
     """The agent reads the file, and misses the other agent of which it has saved the address."""
     unpack(folder, stage.folder / "state")
@@ -370,6 +392,7 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "groups": groups, "access": access, "access-backup": access_backup,
     "shared-pings": shared_pings, "waiting-pings": waiting_pings, "cluster-backup": cluster_backup,
     "nodes": nodes_without_events, "reminders": reminders,
+    "working-relay": working_relay, "silent-relay": silent_relay, "targets": targets, "claims": claims,
 }
 
 

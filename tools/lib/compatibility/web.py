@@ -13,7 +13,7 @@ from .stage import PATIENCE
 
 ROUTES, METRICS = "routes", "metrics"
 # Their values name what a fleet has, not what the program knows.
-OPEN_LABELS = {"group", "node", "level", "version", "receiver", "incident", "subject", "summary", "scope"}
+OPEN_LABELS = {"group", "node", "level", "version", "receiver", "incident", "subject", "summary", "scope", "error"}
 
 
 def see_route(detector: StagedDetector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:
@@ -76,14 +76,14 @@ def see_stream(detector: StagedDetector, query: str, *kinds: str) -> None:
             raise Failure(f"waited in vain for the server-sent {sorted(missing)}")
 
 
-def see_metrics(detector: StagedDetector, **headers: str) -> None:
-    """Notes the type of each metric, its labels, and their values where the program chooses them."""
-    with detector.http("/metrics", **headers) as response:
+def see_metrics(detector: StagedDetector, prefix: str = "") -> None:
+    """Notes the type of each metric whose name has the prefix, its labels, and their values where the program chooses them."""
+    with detector.http("/metrics") as response:
         text = response.read().decode()
     facts = detector.stage.facts
-    for name, kind in re.findall(r"^# TYPE (\S+) (\S+)$", text, re.MULTILINE):
+    for name, kind in re.findall(rf"^# TYPE ({prefix}\S+) (\S+)$", text, re.MULTILINE):
         facts[METRICS, name] = kind
-    for name, labels in re.findall(r"^(\w+)(\{.*\})? \S+$", text, re.MULTILINE):
+    for name, labels in re.findall(rf"^({prefix}\w+)(\{{.*\}})? \S+$", text, re.MULTILINE):
         # Each node has other labels, which `see_labels` notes.
         pairs = [pair for pair in re.findall(r'(\w+)="([^"]*)"', labels) if not pair[0].startswith("label_")]
         # A new label splits the series, so the queries and alerts of users change their meaning.

@@ -121,6 +121,11 @@ def requests(stage: Stage) -> None:
         thresholds(stage, detector)
         forget_sender(detector, "of a node that sends", node="eager/up")
         forget_sender(detector, "of a selection that sends", group="eager")
+    if stage.build.since("0.8.0"):
+        (stage.folder / "tuned.yaml").write_text(stage.run(f"tune --yaml {detector.asking}"))
+        stage.see_status("detect with the lines of tune --yaml", "detect --check-config --config tuned.yaml")
+        (stage.folder / "bounds.yaml").write_text("levels: {suspect: after=10s}\n")
+        stage.see_status("detect with bounds and no rule", "detect --check-config --config bounds.yaml")
     changes(stage, detector)
 
 

@@ -12,11 +12,11 @@ SELECTIONS = (
     "--node web-1 --node db-1", "'web/*' '!web-test'", "--node '[ad]*'", "--label 'zone=eu-*,us-1'", "--label 'zone!=eu-1'", "--label '!zone'")
 
 
-def configured(stage: Stage, settings: dict[str, object], options: str = "") -> StagedDetector:
+def configured(stage: Stage, settings: dict[str, object], options: str = "", heartbeats: str = "") -> StagedDetector:
     """The timeout is fixed, and so long that no silence after a heartbeat makes a node suspected."""
     common = {"retention": "100000d", "hold": "off", "levels": {"suspect": "timeout=1h", "evict": "timeout=2h"}}
     (stage.folder / "phi.yaml").write_text(json.dumps(common | settings))
-    return StagedDetector(stage, f"detect --config phi.yaml {options}", serves=True)
+    return StagedDetector(stage, f"detect --config phi.yaml {options}", serves=True, heartbeats=heartbeats)
 
 
 def open_subjects(detector: StagedDetector) -> list[str]:

@@ -9,9 +9,12 @@ from typing import Any
 from harness import Failure, free_port, until
 
 from ..peers import Node, StagedDetector, see_event, teach
-from ..stage import PATIENCE, Stage
+from ..stage import PATIENCE, Process, Stage
 from ..web import see_metrics
 from .of_detector import HASTY, levels, see_variables
+
+# A leader's job that writes its fencing token to the file `token`, and runs until its stage is gone.
+TOKEN_JOB = "echo $PHI_LEADER_TOKEN >token.new; mv token.new token; while [ -e token ]; do sleep 1; done"
 
 
 class Etcd:
@@ -73,6 +76,23 @@ def busy_cluster(stage: Stage, etcd: Etcd) -> StagedDetector:
     return detector
 
 
+def claim_lead(stage: Stage, etcd: Etcd) -> Process:
+    """Returns the `phi lead` of lab/up when its job runs."""
+    lead = stage.start(f"lead --group lab --node up --exec '{TOKEN_JOB}' {etcd.options}")
+    until("the job of the leader", (stage.folder / "token").exists, lead)
+    return lead
+
+
+def claims(stage: Stage, etcd: Etcd) -> None:
+    """Detectors and `phi lead` of different versions read these keys from each other."""
+    lead = claim_lead(stage, etcd)
+    values = etcd.values()
+    claim = stage.see("etcd claims/lab", json.loads(values["/phi/shop/claims/lab"]))
+    stage.see("etcd candidates/lab/ID", json.loads(values[f"/phi/shop/candidates/lab/{claim['id']}"]))
+    lead.stop()
+    stage.see("etcd claims/lab after a clean stop", json.loads(etcd.values()["/phi/shop/claims/lab"]))
+
+
 def cluster(stage: Stage) -> None:
     etcd = Etcd(stage)
     detector = busy_cluster(stage, etcd)
@@ -92,6 +112,8 @@ def cluster(stage: Stage) -> None:
     until("the variables of a leader's job", (stage.folder / "variables").exists)
     job.stop()
     see_variables(stage, "phi lead --exec", (stage.folder / "variables").read_text())
+    if stage.build.since("0.8.0"):
+        claims(stage, etcd)
     if stage.build.since("0.7.0"):
         detector.program.stop()
         stage.see("etcd stopped/one", json.loads(etcd.values()["/phi/shop/stopped/one"]))
