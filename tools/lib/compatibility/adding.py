@@ -18,6 +18,7 @@ from . import (
     swift_api,
     words,
 )
+from .behaviour import promises
 from .build import Build
 from .facts import Facts
 from .release import Release
@@ -63,6 +64,16 @@ def add(build: Build, release: Release) -> list[str]:
         raise
 
 
+def add_behaviour(build: Build, release: Release) -> list[str]:
+    """Records the scenes of behaviour that are newer than the snapshots of a release. Returns the names of the new snapshots."""
+    if not release.folder.exists():
+        raise Failure(f"{build.phi} has version {build.version}, which is no release: add it with --add")
+    snapshots = promises.record(build, release)
+    for name, snapshot in snapshots.items():
+        release.add_snapshot(name, snapshot)
+    return list(snapshots)
+
+
 def write(build: Build, release: Release) -> list[str]:
     fixtures.make(build, release.fixtures)
     configuration.collect(build, release.folder / "configuration")
@@ -82,6 +93,7 @@ def write(build: Build, release: Release) -> list[str]:
         "stored": without_adaptive_times({key: value for runs in opened for key, value in facts.common(runs).items()}),
         "swift": release.without_exceptions(program),
         "words": {key: value for key, value in words.promised(build).items() if key[1] not in seen_words},
+        **promises.record(build, release),
         **{f"scene-{scene.__name__}": without_unpromised(shown[scene]) for scene in scenes}}
     for thing, value in snapshots["configuration"].items():
         if value.startswith("refused"):

@@ -14,6 +14,7 @@ from . import (
     swift_api,
     words,
 )
+from .behaviour import promises
 from .build import Build
 from .facts import Facts, Finding, broken
 from .release import Release
@@ -86,6 +87,7 @@ def stopped(version: str, part: str, reason: str) -> Finding:
 
 def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
     """Each with the name of its part."""
+    yield "behaviour", partial(promises.check, build, releases)
     for scene in SCENES:
         yield scene.__name__, partial(check_scene, build, releases, scene)
     yield "swift", partial(check_swift, build, releases)

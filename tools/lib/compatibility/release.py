@@ -69,6 +69,15 @@ class Release:
     def seal(self) -> None:
         facts.write(self.folder / "seal.txt", self.digests())
 
+    def add_snapshot(self, name: str, snapshot: Facts) -> None:
+        """Writes a further snapshot of a sealed release. The seal keeps the digests of all other files as they are."""
+        file = self.snapshot(name)
+        file.parent.mkdir(exist_ok=True)
+        facts.write(file, snapshot)
+        key = ("file", str(file.relative_to(self.root)))
+        sealed = facts.read(self.folder / "seal.txt")
+        facts.write(self.folder / "seal.txt", {key: self.digests()[key]} | sealed)
+
     def changed_files(self) -> Iterator[Finding]:
         advice = "The release wrote this file, and it never changes: restore it from git."
         sealed = facts.read(self.folder / "seal.txt")

@@ -18,6 +18,8 @@ from . import (
     python_api,
     swift_api,
 )
+from .behaviour import planted_phi as misbehaving_phi
+from .behaviour import promises
 from .build import Build
 from .facts import Finding
 from .release import EXCEPTIONS, Release
@@ -40,8 +42,8 @@ LIBRARY_BREAKS = {
 Planted = tuple[dict[str, str], list[Finding]]
 
 
-def wrapped(build: Build, folder: Path) -> Build:
-    (folder / "phi").write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "{planted_phi.__file__}" "{build.phi}" "$@"\n')
+def wrapped(build: Build, folder: Path, wrapper: str = planted_phi.__file__) -> Build:
+    (folder / "phi").write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "{wrapper}" "{build.phi}" "$@"\n')
     (folder / "phi").chmod(0o700)
     (folder / "phi-beat").symlink_to(build.phi_beat)
     return Build(folder / "phi", build.source)
@@ -142,12 +144,22 @@ def variable(build: Build, release: Release, folder: Path) -> Planted:
     return {"a removed variable": f"variables of phi relay: {planted_phi.VARIABLE}"}, findings
 
 
+def behaviour(build: Build, release: Release, folder: Path) -> Planted:
+    scenes = [scene for scene in promises.SCENES if scene.name in ("timeouts", "one-node", "twins")]
+    findings = promises.check(wrapped(build, folder, misbehaving_phi.__file__), [release], scenes, attempts=1)
+    names = {
+        "a later suspicion": "timeouts, silence after 1000 heartbeats: timeout of the level suspect",
+        "another event for a kill": "one-node, kill: cause",
+        "a job that runs twice": "twins, beside the first process: job of the second process"}
+    return names, findings
+
+
 def run(build: Build, release: Release) -> int:
     def plant(planter: Callable[[Build, Release, Path], Planted]) -> Planted:
         with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
             return planter(build, release, Path(folder))
     missed = 0
-    planters = (web, library, python, key, option, variable, state, recording, golden, unread)
+    planters = (behaviour, web, library, python, key, option, variable, state, recording, golden, unread)
     for names, findings in side_by_side(partial(plant, planter) for planter in planters):
         for planted, name in names.items():
             finding = next((finding for finding in findings if finding.name.endswith(name)), None)

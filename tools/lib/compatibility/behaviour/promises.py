@@ -1,0 +1,137 @@
+"""Records the outcomes that a release gives, and compares those of a later program with them."""
+from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+
+from harness import Failure
+
+from ..build import Build
+from ..facts import Facts, Finding, Rule, broken
+from ..release import Release
+from ..scripts import Outcome, Script, play
+from . import of_leaders, of_subscribers
+from .of_leaders import REPORTED, RUNS, STOPPED
+
+ADVICE = "Programs depend on what the release did: restore that behaviour."
+# So many runs of a release must agree on an outcome. Of their times, the longest is the promise.
+RECORDED_RUNS = 3
+
+
+def intervals(value: str) -> float | None:
+    """None if the value is no time."""
+    number, _, unit = value.partition(" ")
+    return float(number) if unit == "intervals" else None
+
+
+def is_not_later(released: str, present: str, tolerance: float) -> bool:
+    """A time may be shorter, or longer by `tolerance` intervals. Any other value must stay."""
+    before = intervals(released)
+    now = intervals(present)
+    if before is None or now is None:
+        return released == present
+    return now <= before + tolerance
+
+
+def runs_or_is_reported(released: str, present: str) -> bool:
+    """A job that ran may wait now, if a receiver is told. A job that did not run is no promise."""
+    return released == STOPPED or present in (RUNS, REPORTED)
+
+
+def still_runs(released: str, present: str) -> bool:
+    """A job that did not run is no promise."""
+    return released == STOPPED or present == RUNS
+
+
+# Before a suspicion, the detector may wait for the next heartbeats of other nodes, to rule out a mass silence.
+IN_REAL_TIME = partial(is_not_later, tolerance=1)
+# A better model may move a timeout a little.
+IN_VIRTUAL_TIME = partial(is_not_later, tolerance=0.5)
+
+
+@dataclass(frozen=True)
+class Scene:
+    script: Script
+    # The first release that can run it.
+    since: str
+    keeps: Rule = str.__eq__
+
+    @property
+    def name(self) -> str:
+        return self.script.__name__.replace("_", "-")
+
+    @property
+    def snapshot(self) -> str:
+        return f"behaviour/{self.name}"
+
+    def play(self, build: Build) -> Outcome:
+        """Each section begins with the name of the scene, so that findings and exceptions name it."""
+        outcome = play(build, self.script)
+        facts = {(f"{self.name}, {section}", thing): value for (section, thing), value in outcome.facts.items()}
+        return Outcome(facts, outcome.failure)
+
+
+SCENES = (
+    Scene(of_subscribers.timeouts, "0.1.0", IN_VIRTUAL_TIME),
+    Scene(of_subscribers.one_node, "0.2.0", IN_REAL_TIME),
+    Scene(of_subscribers.own_program, "0.2.0", IN_REAL_TIME),
+    Scene(of_subscribers.beat_lines, "0.2.0", IN_REAL_TIME),
+    Scene(of_leaders.failover, "0.3.0"),
+    Scene(of_leaders.absence, "0.2.0", still_runs),
+    Scene(of_leaders.two_commands, "0.2.0", runs_or_is_reported),
+    Scene(of_leaders.twins, "0.8.0"),
+)
+
+
+def play_together(build: Build, scenes: list[Scene]) -> list[Outcome]:
+    """Each scene has its own thread, because these scenes do little but wait."""
+    with ThreadPoolExecutor(len(SCENES) * RECORDED_RUNS) as pool:
+        return list(pool.map(lambda scene: scene.play(build), scenes))
+
+
+def agreed(scene: Scene, runs: list[Facts]) -> Facts:
+    """Fails if the runs differ in more than the tolerance of a time, because a promise must not depend on chance."""
+    promised: Facts = {}
+    for key in {key for run in runs for key in run}:
+        values = [run.get(key, "missing") for run in runs]
+        promised[key] = max(values, key=lambda value: intervals(value) or 0)
+        is_time = intervals(promised[key]) is not None
+        if not all(value == promised[key] or (is_time and scene.keeps(value, promised[key])) for value in values):
+            raise Failure(f"the runs of {scene.name} differ in {': '.join(key)}: {values}")
+    return promised
+
+
+def record(build: Build, release: Release) -> dict[str, Facts]:
+    """By the names of their snapshots, the outcomes of the scenes that the release can run and has no snapshot of."""
+    scenes = [scene for scene in SCENES if build.since(scene.since) and not release.snapshot(scene.snapshot).exists()]
+    outcomes = iter(play_together(build, [scene for scene in scenes for _ in range(RECORDED_RUNS)]))
+    snapshots = {}
+    for scene in scenes:
+        runs = [next(outcomes) for _ in range(RECORDED_RUNS)]
+        for run in runs:
+            if run.failure:
+                raise Failure(f"{scene.name}: {run.failure}")
+        snapshots[scene.snapshot] = agreed(scene, [run.facts for run in runs])
+    return snapshots
+
+
+def compare(scene: Scene, outcome: Outcome, releases: list[Release]) -> list[Finding]:
+    findings: list[Finding] = []
+    for release in releases:
+        promised = release.promises(scene.snapshot)
+        if promised and outcome.failure:
+            findings.append(Finding(release.version, "check", f"the scene {scene.name}", f"did not reach its end: {outcome.failure}", ADVICE))
+        else:
+            findings += broken(release.version, promised, outcome.facts, ADVICE, scene.keeps)
+    return findings
+
+
+def check(build: Build, releases: list[Release], scenes: Iterable[Scene] = SCENES, attempts: int = 2) -> list[Finding]:
+    """A scene with findings runs again, and its last run counts: a machine that stalls for seconds causes true suspicions of healthy nodes."""
+    unsettled = [scene for scene in scenes if any(release.promises(scene.snapshot) for release in releases)]
+    findings: dict[Scene, list[Finding]] = {}
+    for _ in range(attempts):
+        for scene, outcome in zip(unsettled, play_together(build, unsettled), strict=True):
+            findings[scene] = compare(scene, outcome, releases)
+        unsettled = [scene for scene in unsettled if findings[scene]]
+    return [finding for of_scene in findings.values() for finding in of_scene]
