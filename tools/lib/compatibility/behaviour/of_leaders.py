@@ -28,11 +28,11 @@ ABSENCE = 25
 class Job:
     """A `phi lead` with its job. The job writes its process id and its token to a file, and runs until its stage is gone."""
 
-    def __init__(self, cluster: "Cluster", node: str, command: str) -> None:
+    def __init__(self, cluster: "Cluster", node: str, command: str, options: str) -> None:
         """Jobs with the same `command` have the same text after --exec."""
         self.file = cluster.stage.folder / f"job-{len(cluster.jobs)}"
         script = f": {command}; echo $$ $PHI_LEADER_TOKEN >$FILE.new; mv $FILE.new $FILE; while [ -e $FILE ]; do sleep 1; done"
-        arguments = f"--group {GROUP} --node {node} --exec {shlex.quote(script)} {cluster.etcd.options}"
+        arguments = f"--group {GROUP} --node {node} --exec {shlex.quote(script)} {options} {cluster.etcd.options}"
         self.lead = cluster.stage.start(f"lead {arguments}", FILE=self.file.name)
 
     @property
@@ -68,13 +68,13 @@ class Cluster:
         teach(detector, 5, Node(f"{GROUP}/second", detector))
         until("the second node", lambda: f"/phi/shop/present/{GROUP}/second" in self.etcd.values())
 
-    def start(self, node: str, command: str) -> Job:
-        self.jobs.append(Job(self, node, command))
+    def start(self, node: str, command: str, options: str = "") -> Job:
+        self.jobs.append(Job(self, node, command, options))
         return self.jobs[-1]
 
-    def start_first_job(self, command: str) -> Job:
+    def start_first_job(self, command: str, options: str = "") -> Job:
         """Returns when the leader runs the job."""
-        job = self.start("first", command)
+        job = self.start("first", command, options)
         until("the job of the leader", job.is_running, job.lead)
         return job
 
@@ -126,6 +126,16 @@ def two_commands(stage: Stage) -> None:
     is_reported = cluster.has_warned() and not second.is_running()
     stage.facts["on the leader", "first job"] = first.outcome
     stage.facts["on the leader", "second job"] = REPORTED if is_reported else second.outcome
+
+
+def named_jobs(stage: Stage) -> None:
+    """The leader has two different jobs, and each has its own name."""
+    cluster = Cluster(stage)
+    first = cluster.start_first_job("scheduler", "--job scheduler")
+    second = cluster.start("first", "mailer", "--job mailer")
+    wait_for(second.is_running)
+    stage.facts["on the leader", "first job"] = first.outcome
+    stage.facts["on the leader", "second job"] = second.outcome
 
 
 def twins(stage: Stage) -> None:

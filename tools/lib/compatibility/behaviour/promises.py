@@ -80,6 +80,7 @@ SCENES = (
     Scene(of_leaders.absence, "0.2.0", still_runs),
     Scene(of_leaders.two_commands, "0.2.0", runs_or_is_reported),
     Scene(of_leaders.twins, "0.8.0"),
+    Scene(of_leaders.named_jobs, "0.9.0"),
 )
 
 
