@@ -45,8 +45,8 @@ class Site:
                                        *options, *["--start-delay=0s"] * self.run.short)
         return lead
 
-    def starts(self) -> list[tuple[str, int]]:
-        return [(node, int(token)) for node, token in map(str.split, (self.run.folder / "starts").read_text().splitlines())]
+    def starts(self, file: str = "starts") -> list[tuple[str, int]]:
+        return [(node, int(token)) for node, token in map(str.split, (self.run.folder / file).read_text().splitlines())]
 
     def rows(self) -> list[int]:
         with contextlib.closing(sqlite3.connect(self.run.folder / "jobs.db", timeout=60)) as database, contextlib.suppress(sqlite3.OperationalError):
@@ -150,6 +150,65 @@ def idle_leader(run: Run) -> None:
     until("the end of the warning", lambda: site.warnings("closed"))
 
 
+def named_jobs(run: Run) -> None:
+    """two named jobs and one without a name run on the leader, and each restarts without the others"""
+    site = Site(run)
+
+    def lead(node: str, job: str) -> Program:
+        return site.lead(node, f"--job={job}", f'--exec=echo "$PHI_LEADER $PHI_LEADER_TOKEN" >>{job}; exec sleep 600')
+
+    def await_starts(job: str, *nodes: str) -> None:
+        (run.folder / job).touch()
+        starts = until(f"{len(nodes)} starts of {job}", lambda: len(site.starts(job)) >= len(nodes) and site.starts(job))
+        tokens = [token for _, token in starts]
+        run.expect(tuple(node for node, _ in starts) == nodes and tokens == sorted(set(tokens)), f"{job} starts on {nodes} with rising tokens: {starts}")
+
+    unnamed, cron, mail = site.lead("a"), lead("a", "cron"), lead("a", "mail")
+    lead("b", "cron")
+    site.await_job(1, "a", "the start")
+    await_starts("cron", "a")
+    await_starts("mail", "a")
+    twin = lead("a", "mail")
+    twin.line(f"the command waits, because process {mail.pid}")
+    mail.stop()
+    await_starts("mail", "a", "a")
+    unnamed.stop()
+    unnamed = site.lead("a")
+    site.await_job(2, "a", "its restart")
+    await_starts("mail", "a", "a")
+    for process in (unnamed, twin, cron):
+        process.stop()
+    await_starts("cron", "a", "b")
+
+
+def other_command(run: Run) -> None:
+    """a second command without a name waits on the leader"""
+    site = Site(run)
+    site.lead("a")
+    site.await_job(1, "a", "the start")
+    second = site.lead("a", "--exec=exec sleep 600")
+    second.line("give each its own --job NAME")
+    start = time.monotonic()
+    summary = until("the warning", lambda: site.warnings("opened"))[0]
+    print(f"  after {time.monotonic() - start:.0f} s: {summary}")
+    run.expect("--job NAME" in summary, "the warning names the remedy")
+    second.stop()
+    until("the end of the warning", lambda: site.warnings("closed"))
+
+
+def absence(run: Run) -> None:
+    """the only candidate stays away until a process of version 0.7.0 has taken over, and then returns"""
+    earlier = earlier_program(run.folder / "source", LAST_RELEASE_WITHOUT_CLAIMS)
+    site = Site(run)
+    first = site.lead("a")
+    site.lead("b", program=earlier)
+    site.await_job(1, "a", "the start")
+    first.stop()
+    site.await_job(2, "b", "the end of the candidate")
+    site.lead("a")
+    site.await_job(3, "a", "its return")
+
+
 def mixed(run: Run) -> None:
     """the nodes are upgraded from version 0.7.0 before their detector"""
     earlier = earlier_program(run.folder / "source", LAST_RELEASE_WITHOUT_CLAIMS)
@@ -167,4 +226,4 @@ def mixed(run: Run) -> None:
 
 
 main = Run(__doc__)
-main.main(twins, roles, *[] if main.short else [cuts, restarts, idle_leader, mixed])
+main.main(twins, roles, named_jobs, *[] if main.short else [cuts, restarts, idle_leader, other_command, absence, mixed])

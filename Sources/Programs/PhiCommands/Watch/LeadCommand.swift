@@ -2,6 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiDetectorCluster
+import PhiDurableFiles
 import PhiEventLoop
 import PhiPlatform
 import PhiWatching
@@ -20,8 +21,8 @@ struct LeadCommand: AsyncParsableCommand {
             seconds later. If the command fails before that, 'phi lead' exits with status 1.
 
             With --node, 'phi lead' claims the token in etcd, or warns that it may not. A claimed token belongs to one start \
-            of the command, so a second 'phi lead' under the same name waits. If the leader's 'phi lead' ends, or loses etcd for \
-            ten seconds, another node leads.
+            of the command, so a second 'phi lead' under the same name waits. To run several commands on the leader, give each \
+            its own --job. If the leader's last 'phi lead' ends, or loses etcd for ten seconds, another node leads.
 
             Example: phi lead --cluster shop --etcd http://127.0.0.1:2379 --group cron --node cron-1 --exec ./scheduler
             """)
@@ -34,6 +35,12 @@ struct LeadCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("exec"), help: ArgumentHelp("Run this shell command for each leader.", valueName: "command"))
     var command: String?
+    @Option(
+        help: ArgumentHelp(
+            "With --node: a name for this command, which is the same on all nodes. "
+                + "Commands with different names run side by side, and each has its own tokens.",
+            valueName: "name"))
+    var job: String?
     @Option(
         help: ArgumentHelp(
             "With --node: how long the node must lead before the command starts. "
@@ -54,8 +61,12 @@ struct LeadCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try Parsing.explained { try NodeIdentity(group: group, name: node ?? "any") }
         if node != nil, command == nil { throw ValidationError("--node says where the command runs: add --exec") }
-        if node == nil, let option = resign ? "--resign" : startDelay != nil ? "--start-delay" : nil {
+        let optionsOfNode = [("--resign", resign), ("--start-delay", startDelay != nil), ("--job", job != nil)]
+        if node == nil, let (option, _) = optionsOfNode.first(where: \.1) {
             throw ValidationError("\(option) is about the command of one node: add --node and --exec")
+        }
+        if let job, let reason = NodeIdentity.invalidity(ofName: job) {
+            throw ValidationError(InvalidName(part: "job", text: job, reason: reason).description)
         }
     }
 
@@ -66,10 +77,12 @@ struct LeadCommand: AsyncParsableCommand {
         let signals = await trapStopSignals()
         if command != nil { Console.neverBlock() }  // the job must start and stop although nobody reads the output
         let (inputs, mailbox) = AsyncStream<LeadRun.Input>.makeStream()
-        var run = LeadRun(self, mailbox: mailbox)
-        let candidate = node.map {
-            Candidate(id: String(UInt64.random(in: 0 ... .max), radix: 16), node: $0, host: Machine.name, pid: getpid())
+        let candidate = node.map { node in
+            Candidate(
+                id: String(UInt64.random(in: 0 ... .max), radix: 16), node: node, host: Machine.name, pid: getpid(),
+                job: job, command: fingerprint([command ?? ""]))
         }
+        var run = LeadRun(self, as: candidate, mailbox: mailbox)
         let thread = try SubscriberThread { [group, jobState = run.jobState] stop in
             defer { mailbox.yield(.stop) }
             try LeaderFeed(group: group, cluster: name, etcd: etcd, stop: stop).run(

@@ -25,13 +25,16 @@ struct LeadRun {
     /// For the thread that talks to etcd.
     let jobState = SharedState()
     private let options: LeadCommand
+    /// Nil without `--node`.
+    private let candidate: Candidate?
     private let mailbox: AsyncStream<Input>.Continuation
     private var leadership: Leadership
     private var job: (processes: GuardedJob, leader: Leader)?
     private var problems = ReportedProblems()
     private var ending: Ending?
 
-    init(_ options: LeadCommand, mailbox: AsyncStream<Input>.Continuation) {
+    init(_ options: LeadCommand, as candidate: Candidate?, mailbox: AsyncStream<Input>.Continuation) {
+        self.candidate = candidate
         (self.options, self.mailbox) = (options, mailbox)
         leadership = Leadership(
             hasJob: options.command != nil, node: options.node,
@@ -88,16 +91,22 @@ struct LeadRun {
                 Console.note(
                     "the command starts in \(time.nanoseconds.seconds.formattedDuration), "
                         + "so that a former leader can stop first")
-            case .giveWay(let other):
-                let sentence =
-                    "the command waits, because process \(other.pid) on \(other.host) also runs as \(other.node), and has claimed "
-                    + "this token. Unless that process has just ended, give each machine its own --node"
-                Console.note(sentence.escapingControls)
+            case .giveWay(let other): Console.note(reason(toWaitFor: other).escapingControls)
             case .start(let leader, let deadline): start(for: leader, until: deadline)
             case .extend(let deadline): job?.processes.extend(to: deadline)
             case .stop: job?.processes.stop()
             }
         }
+    }
+
+    private func reason(toWaitFor other: Candidate) -> String {
+        let remedy =
+            candidate?.differsInCommand(from: other) == true
+            ? "That process has another command: to run both, give each its own --job NAME"
+            : "Unless that process has just ended, give each machine its own --node"
+        return
+            "the command waits, because process \(other.pid) on \(other.host) also runs as \(other.node), and has claimed "
+            + "this token. \(remedy)"
     }
 
     private mutating func start(for leader: Leader, until deadline: Instant) {
@@ -118,7 +127,7 @@ struct LeadRun {
         case .exited(0):
             let keeps = options.node == nil ? "" : "; the node keeps the lead without it (--resign gives it up)"
             Console.note("the command of --exec ended with exit status 0" + (options.resign ? "" : keeps))
-            if options.resign { ending = Ending(leader: leader, isFailure: false, wasClaimed: leadership.hasClaim) }
+            if options.resign { end(under: leader, isFailure: false) }
         case .exited(let status): fail("ended with exit status \(status)", leader)
         case .guardKilled(let signal): fail("was killed, because signal \(signal) ended its parent process", leader)
         case .stopped: break
@@ -127,7 +136,12 @@ struct LeadRun {
 
     private mutating func fail(_ reason: String, _ leader: Leader) {
         Console.error("the command of --exec \(reason)")
-        ending = Ending(leader: leader, isFailure: true, wasClaimed: leadership.hasClaim)
+        end(under: leader, isFailure: true)
+    }
+
+    /// The leader's own token may differ from that of the job.
+    private mutating func end(under leader: Leader, isFailure: Bool) {
+        ending = Ending(leader: leadership.leader ?? leader, isFailure: isFailure, wasClaimed: leadership.hasClaim)
     }
 
     private func line(for leader: Leader?) -> [UInt8] {

@@ -9,7 +9,7 @@ struct ClusterKeys: Sendable {
         case member(String), stop(String), report(String), olderPings(String), runs(NodeIdentity), record(
             SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
-        case claim(GroupName), candidate(id: String, GroupName)
+        case claim(GroupName, job: JobName), candidate(id: String, GroupName)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
     let prefix: String
@@ -41,9 +41,12 @@ struct ClusterKeys: Sendable {
     func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
     var leaders: KeyRange { .below(prefix + "leader/") }
     func leader(_ group: GroupName) -> String { "\(prefix)leader/\(group)" }
-    /// Describes the process that has claimed a token, and says whether it has ended cleanly. The claim is about the present token
-    /// unless the leader's key has a higher revision. It is deleted when no node of the group is present.
-    func claim(_ group: GroupName) -> String { "\(prefix)claims/\(group)" }
+    /// Describes the process that has last claimed a job, and says whether it has ended cleanly. It is deleted when no node of the
+    /// group is present.
+    func claim(_ group: GroupName, job: JobName = .unnamed) -> String {
+        job == .unnamed ? "\(prefix)claims/\(group)" : namedClaims(group).start + job.description
+    }
+    func namedClaims(_ group: GroupName) -> KeyRange { .below("\(prefix)claims/\(group)/") }
     /// Describes a running `phi lead --node`. It is deleted with its lease of 10 s, or when the process stops.
     func candidate(_ id: String, in group: GroupName) -> String { "\(prefix)candidates/\(group)/\(id)" }
     /// Holds a `NodeRecord`. It is deleted when the node is forgotten.
@@ -88,7 +91,8 @@ struct ClusterKeys: Sendable {
         case ("detectors", 2): .detector(parts[1])
         case ("hold", 2): .hold(GroupName(parts[1]))
         case ("leader", 2): .leader(GroupName(parts[1]))
-        case ("claims", 2): .claim(GroupName(parts[1]))
+        case ("claims", 2): .claim(GroupName(parts[1]), job: .unnamed)
+        case ("claims", 3): .claim(GroupName(parts[1]), job: JobName(parts[2]))
         case ("candidates", 3): .candidate(id: parts[2], GroupName(parts[1]))
         case ("nodes", 3): node.map(Meaning.node)
         case ("opinions", 4): node.map { .opinion($0, detector: parts[3]) }

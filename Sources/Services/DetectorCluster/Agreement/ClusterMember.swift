@@ -208,7 +208,10 @@ struct ClusterMember: Sendable {
             case .leader(let group):
                 pendingGroups.insert(group)
                 tokens.note(view.groups[group]?.leader, of: group)
-            case .claim(let group), .candidate(_, let group): pendingGroups.insert(group)
+            case .claim(let group, let job):
+                pendingGroups.insert(group)
+                tokens.note(view.groups[group]?.claims[job], of: job, in: group)
+            case .candidate(_, let group): pendingGroups.insert(group)
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))

@@ -11,8 +11,8 @@ struct ClusterView: Sendable {
     }
     struct Group: Sendable {
         var leader = Stored<LeaderRecord>()
-        /// The process that has claimed this or an earlier term.
-        var claim = Stored<Candidate>()
+        /// For each job, the process that has claimed it under this or an earlier leader.
+        var claims: [JobName: Stored<Candidate>] = [:]
         /// With their labels.
         var present: [NodeIdentity: Stored<[String: String]>] = [:]
     }
@@ -129,7 +129,7 @@ struct ClusterView: Sendable {
         case .leader(let group):
             moveKey(from: groups[group]?.leader.lease, to: version)
             change(group) { $0.leader = Stored(version) }
-        case .claim(let group): change(group) { $0.claim = Stored(version) }
+        case .claim(let group, let job): change(group) { $0.claims[job] = exists ? Stored(version) : nil }
         case .candidate(let id, let group):
             candidates[group, default: [:]][id] = Stored(version).value
             if candidates[group]?.isEmpty == true { candidates[group] = nil }
@@ -160,6 +160,6 @@ struct ClusterView: Sendable {
     private mutating func change(_ name: GroupName, _ body: (inout Group) -> Void) {
         var group = groups.removeValue(forKey: name) ?? Group()
         body(&group)
-        if group.leader.exists || group.claim.exists || !group.present.isEmpty { groups[name] = group }
+        if group.leader.exists || !group.claims.isEmpty || !group.present.isEmpty { groups[name] = group }
     }
 }

@@ -82,7 +82,7 @@ struct ClusterIncidents: Sendable {
 
     /// The warnings about leaders that may run no job, and the ends of earlier ones.
     mutating func warnings(ofLeadersIn view: ClusterView) -> [IncidentTracker.Input] {
-        let sentences = view.unclaimedLeads
+        let sentences = IdleJobs.warnings(in: view)
         return exchange(&unclaimed, with: Set(sentences.keys)).union(sentences.keys).sorted().map {
             .blindness(.unclaimedLead(group: $0.description), sentences[$0])
         }

@@ -1,38 +1,25 @@
 import PhiAccrual
 
-/// A process of `phi lead` that runs a job when its node leads.
-package struct Candidate: Codable, Hashable, Sendable {
-    /// A random text. Two machines from one image may agree in all other fields.
-    package var id: String
-    package var node: String
-    package var host: String
-    package var pid: Int32
-    /// Only in a claim: true if the process has ended as it should. Nil stands for false.
-    var stopped: Bool?
-
-    package init(id: String, node: String, host: String, pid: Int32) {
-        self.id = id
-        self.node = node
-        self.host = host
-        self.pid = pid
-    }
-}
-
-/// Whether the token of the present leader belongs to this process.
+/// Whether the job of this process may run under the present leader.
 package enum Claim: Hashable, Sendable {
     /// The process claims nothing: it is no candidate, another node leads, or it may not write.
     case none
-    case own
+    /// The job may run with this token.
+    case own(token: Int64)
     /// The next answer will tell.
     case pending
     case taken(by: Candidate)
 }
 
-/// Keeps the key of a candidate in etcd, and claims each term of its node.
+/// Keeps the key of a candidate in etcd, and claims its job whenever its node leads.
 ///
-/// A *term* lasts from one write of the leader's key to the next, and has one token. One process can claim it, for one job. If that
-/// job is gone and a candidate of the same node wants to start another, the candidate writes the leader's key again together with its
-/// claim. The node then keeps the lead, with a higher token. If the node has no candidate left, the detectors pass the lead on.
+/// Each job of a group has one claim. One process can hold it, and the claim gives one token, for one start of the job. If that job is
+/// gone and a candidate of the same node wants to start it again, the candidate writes the claim anew. The node then keeps the lead,
+/// and the job gets a higher token. If the node has no candidate left, the detectors pass the lead on.
+///
+/// The job without a name has the leader's token, which programs read from etcd. A *term* lasts from one write of the leader's key to
+/// the next, so a new start of that job writes the leader's key too. A named job has the revision of its own claim as its token.
+/// So no job is interrupted when another one starts again.
 ///
 /// It has no clock or connection but those of its store. So tests run it in virtual time.
 struct Candidacy<Store: ClusterStore> {
@@ -57,10 +44,11 @@ struct Candidacy<Store: ClusterStore> {
     }
 
     private var ownKey: String { keys.candidate(candidate.id, in: group) }
+    private var claimKey: String { keys.claim(group, job: candidate.jobName) }
 
     /// The keys for which the user of etcd needs `readwrite`, in words.
     var neededKeys: String {
-        "\(keys.leader(group)), \(keys.claim(group)), and the prefix \(keys.candidate("", in: group))"
+        "\(keys.leader(group)), \(claimKey), and the prefix \(keys.candidate("", in: group))"
     }
 
     /// Call it about once a second, with the leader that etcd has just given.
@@ -69,8 +57,8 @@ struct Candidacy<Store: ClusterStore> {
         guard mayWrite else { return .none }
         do {
             try renewIfDue()
-            guard leader.value?.isNode(of: candidate) == true else { return .none }
-            return try claimOwnTerm(leader, spentToken: spentToken)
+            guard let record = leader.value, record.isNode(of: candidate) else { return .none }
+            return try claimJob(under: leader, as: candidate.claim(under: record), spentToken: spentToken)
         } catch {
             if error.reason == .forbidden { mayWrite = false }
             throw error
@@ -89,16 +77,16 @@ struct Candidacy<Store: ClusterStore> {
 
     private func markClaimAsStopped() throws(EtcdError) {
         let leader = Stored<LeaderRecord>(try etcd.read(keys.leader(group), at: 0).version)
-        let claim = Stored<Candidate>(try etcd.read(keys.claim(group), at: 0).version)
+        let claim = Stored<Candidate>(try etcd.read(claimKey, at: 0).version)
         guard var own = claim.value, own.id == candidate.id, leader.isClaimed(by: claim) else { return }
         own.stopped = true
         _ = try etcd.commit(
             Transaction(
                 conditions: [
                     .revision(of: keys.leader(group), is: leader.revision),
-                    .revision(of: keys.claim(group), is: claim.revision),
+                    .revision(of: claimKey, is: claim.revision),
                 ],
-                operations: [.put(keys.claim(group), json: own)]))
+                operations: [.put(claimKey, json: own)]))
     }
 
     private mutating func renewIfDue() throws(EtcdError) {
@@ -116,40 +104,38 @@ struct Candidacy<Store: ClusterStore> {
         _ = try etcd.commit(
             Transaction(
                 conditions: [.revision(of: ownKey, is: .max)],
-                operations: [.touch(keys.leader(group)), .put(keys.claim(group), json: candidate)]))
+                operations: [.touch(keys.leader(group)), .put(claimKey, json: candidate)]))
         let id = if let lease { lease } else { try etcd.grantLease(0, seconds: Self.leaseSeconds).id }
         lease = id
         _ = try etcd.commit(Transaction(operations: [.put(ownKey, json: candidate, lease: id)]))
     }
 
-    private func claimOwnTerm(_ leader: Stored<LeaderRecord>, spentToken: Int64?) throws(EtcdError) -> Claim {
-        let claim = Stored<Candidate>(try etcd.read(keys.claim(group), at: 0).version)
+    private func claimJob(under leader: Stored<LeaderRecord>, as ownClaim: Candidate, spentToken: Int64?)
+        throws(EtcdError) -> Claim
+    {
+        func granted(by claim: Stored<Candidate>) -> Claim {
+            (claim.token ?? leader.token).map(Claim.own) ?? .pending
+        }
+        let claim = Stored<Candidate>(try etcd.read(claimKey, at: 0).version)
         var write = Transaction(
             conditions: [
-                .revision(of: keys.leader(group), is: leader.revision),
-                .revision(of: keys.claim(group), is: claim.revision),
+                .revision(of: keys.leader(group), is: leader.revision), .revision(of: claimKey, is: claim.revision),
                 .lease(of: ownKey, is: lease ?? 0),
-            ], operations: [.put(keys.claim(group), json: candidate)])
-        guard leader.isClaimed(by: claim) else { return try etcd.commit(write) == nil ? .pending : .own }
+            ], operations: [.put(claimKey, json: ownClaim)])
+        guard leader.isClaimed(by: claim) else {
+            guard let revision = try etcd.commit(write) else { return .pending }
+            return granted(by: Stored(value: ownClaim, revision: revision))
+        }
 
         if let holder = claim.value, holder.id != candidate.id {
             let key = keys.candidate(holder.id, in: group)
             if try etcd.read(key, at: 0).version != nil { return .taken(by: holder) }
             write.conditions.append(.revision(of: key, is: 0))
-        } else if claim.value != nil, leader.token != spentToken {
-            return .own
+        } else if claim.value != nil, granted(by: claim) != spentToken.map(Claim.own) {
+            return granted(by: claim)
         }
-        write.operations.append(.touch(keys.leader(group)))
+        if candidate.job == nil { write.operations.append(.touch(keys.leader(group))) }
         _ = try etcd.commit(write)
         return .pending
     }
-}
-
-extension LeaderRecord {
-    func isNode(of candidate: Candidate) -> Bool { node.utf8.elementsEqual(candidate.node.utf8) }
-}
-
-extension Stored<LeaderRecord> {
-    /// A claim is written only while the leader's key is unchanged. So one that is not older than that key is about its term.
-    func isClaimed(by claim: Stored<Candidate>) -> Bool { exists && claim.revision >= revision }
 }

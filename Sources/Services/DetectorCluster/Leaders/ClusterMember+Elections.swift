@@ -5,6 +5,8 @@ import PhiAccrual
 extension ClusterMember {
     /// If no other node has a candidate, the leader has this long to start `phi lead` again. The next node may run no job at all.
     private static var timeToRestart: Duration { .seconds(15) }
+    /// etcd limits the operations of a transaction. The next write deletes further claims.
+    private static var maxClaimsPerWrite: Int { 10 }
 
     mutating func elections(_ definition: ClusterDefinition, limit: Int, at now: Instant) -> [Transaction] {
         var parts: [Transaction] = []
@@ -20,40 +22,65 @@ extension ClusterMember {
         return parts
     }
 
-    /// The revision of the write gives the leader's token. Nil while the leader is present, has a token of this epoch, and has not
-    /// lost its candidates.
+    /// The revision of the write gives the leader's token. Nil while the leader is present, has a token of this epoch, has not
+    /// lost its candidates, and need not return the lead.
     private func election(in name: GroupName, _ definition: ClusterDefinition, at now: Instant) -> Transaction? {
         guard let group = view.groups[name] else { return nil }
         if let leader = group.leader.value, let node = try? NodeIdentity(group: name.description, name: leader.node),
             group.present[node]?.revision == leader.since
         {
             if let since = waits.lostCandidates[name] { return passingOn(from: node, idleFor: now - since, definition) }
+            if let former = view.returningCandidate(in: name) { return handingOver(from: node, to: former, definition) }
             // A snapshot may have a leader that has died since. Its owners know, unless they are too old to renew its token.
             guard view.isOutdated(group.leader), isUp(node) || !view.isUpgraded else { return nil }
         }
         guard let first = group.present.min(by: { ($0.value.revision, $0.key.name) < ($1.value.revision, $1.key.name) })
         else {
+            let claims = group.claims.keys.sorted().prefix(Self.maxClaimsPerWrite).map { keys.claim(name, job: $0) }
             return Transaction(
-                conditions: [isLeaderUnchanged(name)],
-                operations: [.delete(keys.leader(name)), .delete(keys.claim(name))])
+                conditions: [isLeaderUnchanged(name)], operations: ([keys.leader(name)] + claims).map { .delete($0) })
         }
         return electing(first.key, definition)
     }
 
-    /// The former leader stays present, and becomes last in line.
+    /// Without a candidate anywhere, the next node in line leads, because a process before version 0.8 registers no candidate.
+    /// The last claim then says that the lead may return.
     private func passingOn(from former: NodeIdentity, idleFor time: Duration, _ definition: ClusterDefinition)
         -> Transaction?
     {
         let name = GroupName(former.group)
+        if let successor = view.firstCandidate(in: name) { return handingOver(from: former, to: successor, definition) }
+        guard time >= Self.timeToRestart else { return nil }
         var write = Transaction(conditions: [isLeaderUnchanged(name)])
-        if let (candidate, node) = view.firstCandidate(in: name) {
-            // With this claim, the lead moves on again if that candidate has lost etcd too.
-            write = electing(node, definition)
-            write.operations.append(.put(keys.claim(name), json: candidate))
-        } else if time < Self.timeToRestart {
-            return nil
+        if let (job, stored) = view.groups[name]?.latestClaim, var claim = stored.value {
+            claim.displaced = true
+            write.operations.append(.put(keys.claim(name, job: job), json: claim))
         }
-        write.conditions.append(.revision(of: keys.presence(former), is: view.presence(of: former)))
+        return movingToEndOfLine(former, in: write)
+    }
+
+    private func handingOver(
+        from former: NodeIdentity, to successor: ClusterView.Successor, _ definition: ClusterDefinition
+    )
+        -> Transaction
+    {
+        let candidate = successor.candidate
+        let claim = candidate.claim(under: record(of: successor.node, definition))
+        var write = electing(successor.node, definition)
+        // With this claim, the lead moves on again if that candidate has lost etcd too.
+        write.operations.append(.put(keys.claim(GroupName(former.group), job: candidate.jobName), json: claim))
+        return movingToEndOfLine(former, in: write)
+    }
+
+    /// The former leader stays present. It keeps the lead if one of its processes has just claimed a job.
+    private func movingToEndOfLine(_ former: NodeIdentity, in transaction: Transaction) -> Transaction {
+        let name = GroupName(former.group)
+        var write = transaction
+        write.conditions += [
+            .revision(of: keys.presence(former), is: view.presence(of: former)),
+            .revision(of: keys.claim(name), is: view.groups[name]?.claims[.unnamed]?.revision ?? 0),
+            .unchanged(keys.namedClaims(name), since: view.revision),
+        ]
         write.operations.append(.touch(keys.presence(former)))
         return write
     }
@@ -61,12 +88,16 @@ extension ClusterMember {
     private func electing(_ node: NodeIdentity, _ definition: ClusterDefinition) -> Transaction {
         let name = GroupName(node.group)
         let presence = view.groups[name]?.present[node] ?? Stored()
-        let leader = LeaderRecord(
-            node: node.name, since: presence.revision, labels: presence.value ?? [:],
-            tokenOffset: definition.tokenOffset)
         return Transaction(
             conditions: [isLeaderUnchanged(name), .revision(of: keys.presence(node), is: presence.revision)],
-            operations: [.put(keys.leader(name), json: leader, lease: presence.lease)])
+            operations: [.put(keys.leader(name), json: record(of: node, definition), lease: presence.lease)])
+    }
+
+    private func record(of node: NodeIdentity, _ definition: ClusterDefinition) -> LeaderRecord {
+        let presence = view.groups[GroupName(node.group)]?.present[node] ?? Stored()
+        return LeaderRecord(
+            node: node.name, since: presence.revision, labels: presence.value ?? [:],
+            tokenOffset: definition.tokenOffset)
     }
 
     private func isLeaderUnchanged(_ name: GroupName) -> Transaction.Condition {

@@ -1,47 +1,48 @@
 import PhiAccrual
 
-// What the detectors do about leaders that run no job.
+// What the keys say about the jobs of a leader.
 
 extension ClusterView {
-    /// Whether a process has claimed the leader's term, and the node has no candidate any more.
-    func hasLostCandidates(leaderOf name: GroupName) -> Bool {
-        guard let group = groups[name], let leader = group.leader.value, group.leader.isClaimed(by: group.claim)
-        else { return false }
-        return candidates[name]?.values.contains(where: leader.isNode) != true
+    /// A candidate whose node is present.
+    struct Successor {
+        let candidate: Candidate
+        let node: NodeIdentity
     }
 
-    /// The candidate whose node has been present longest, with that node.
-    func firstCandidate(in name: GroupName) -> (candidate: Candidate, node: NodeIdentity)? {
-        let present = (candidates[name] ?? [:]).values.compactMap {
-            candidate -> (candidate: Candidate, node: NodeIdentity)? in
+    /// Whether a process has claimed a job under the leader, and the node has no candidate any more.
+    func hasLostCandidates(leaderOf name: GroupName) -> Bool {
+        groups[name]?.isClaimed == true && !hasCandidate(leaderOf: name)
+    }
+
+    private func hasCandidate(leaderOf name: GroupName) -> Bool {
+        guard let leader = groups[name]?.leader.value else { return false }
+        return candidates[name]?.values.contains(where: leader.isNode) == true
+    }
+
+    /// Of the candidates that are wanted, the one whose node has been present longest.
+    func firstCandidate(in name: GroupName, where isWanted: (Candidate) -> Bool = { _ in true }) -> Successor? {
+        let present = (candidates[name] ?? [:]).values.filter(isWanted).compactMap { candidate -> Successor? in
             guard let node = try? NodeIdentity(group: name.description, name: candidate.node), presence(of: node) != 0
             else { return nil }
-            return (candidate, node)
+            return Successor(candidate: candidate, node: node)
         }
         return present.min { (presence(of: $0.node), $0.candidate.id) < (presence(of: $1.node), $1.candidate.id) }
     }
 
-    /// For each group whose leader has not claimed its term although a job should run, a sentence that says so.
-    ///
-    /// Such a leader keeps the lead, because it may do its work without `phi lead`.
-    var unclaimedLeads: [GroupName: String] {
-        var sentences: [GroupName: String] = [:]
-        for (name, group) in groups where !group.leader.isClaimed(by: group.claim) {
-            guard let leader = group.leader.value else { continue }
-            let waiting = candidates[name]?.values.map(\.node).min()
-            let lost = group.claim.value.flatMap { $0.stopped == true ? nil : $0.node }
-            guard
-                let reason = waiting.map({ "\($0) waits" })
-                    ?? lost.map({ "'phi lead' on \($0) has failed or lost etcd" })
-            else { continue }
-            var sentence =
-                "The job of group \(name) may run nowhere: \(reason), and the leader \(leader.node) has not claimed its token. "
-                + "Check that 'phi lead' runs on \(leader.node), has version 0.8.0 or later, and can write to etcd"
-            if waiting == nil {
-                sentence += ". If the group needs no job any more, run 'etcdctl del \(keys.claim(name))'"
-            }
-            sentences[name] = sentence.escapingControls
-        }
-        return sentences
+    /// A candidate on the node that has lost the lead only because it had none, if no process has claimed a job since.
+    func returningCandidate(in name: GroupName) -> Successor? {
+        guard let group = groups[name], !group.isClaimed, !hasCandidate(leaderOf: name),
+            let former = group.latestClaim?.claim.value, former.displaced == true
+        else { return nil }
+        return firstCandidate(in: name) { $0.node.utf8.elementsEqual(former.node.utf8) }
+    }
+}
+
+extension ClusterView.Group {
+    /// Whether a process has claimed any job under the present leader.
+    var isClaimed: Bool { claims.values.contains(where: leader.isClaimed(by:)) }
+
+    var latestClaim: (job: JobName, claim: Stored<Candidate>)? {
+        claims.max { ($0.value.revision, $0.key) < ($1.value.revision, $1.key) }.map { ($0.key, $0.value) }
     }
 }

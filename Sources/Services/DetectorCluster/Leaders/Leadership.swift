@@ -23,15 +23,16 @@ package struct Leadership: Sendable {
         case refuse(Leader, highest: Int64)
         /// This node leads, and its job starts after this time.
         case wait(Duration)
-        /// This node leads, but another process under its name has the token.
+        /// This node leads, but another process under its name has claimed the job.
         case giveWay(to: Candidate)
+        /// The leader has the token of the job.
         case start(Leader, until: Instant)
         case extend(until: Instant)
         case stop
     }
     /// The time in which etcd gave the same answer without a gap.
     private struct Span {
-        let leader: Leader?
+        var leader: Leader?
         let claim: Claim
         let isRefused: Bool
         let began: Instant
@@ -39,6 +40,15 @@ package struct Leadership: Sendable {
         var hasStartedJob = false
 
         var end: Instant { lastAsked + Leadership.validity }
+        /// Nil without a leader.
+        var tokenOfJob: Int64? { claim.ownToken ?? leader?.token }
+
+        /// The leader's token rises when its job without a name starts again. That does not end the claim of a named job.
+        func isContinued(by next: Leader?, claim nextClaim: Claim) -> Bool {
+            guard claim == nextClaim else { return false }
+            guard claim.ownToken != nil, !isRefused, let leader, let next else { return leader == next }
+            return next.token >= leader.token
+        }
     }
     private enum Job { case none, running, stopping }
 
@@ -71,7 +81,12 @@ package struct Leadership: Sendable {
     {
         var actions = expire(at: now)
         guard now < asked + Self.validity else { return actions }
-        if let span, span.leader == leader, span.claim == claim {
+        if let span, span.isContinued(by: leader, claim: claim) {
+            if leader != span.leader {
+                actions.append(.announce(leader))
+                highest = leader
+            }
+            self.span?.leader = leader
             self.span?.lastAsked = asked
             if job == .running { actions.append(.extend(until: asked + Self.validity)) }
         } else {
@@ -80,18 +95,22 @@ package struct Leadership: Sendable {
         return actions + advance(to: now)
     }
 
-    /// Whether the present token belongs to this process.
-    package var hasClaim: Bool { span?.claim == .own }
+    /// Whether this process holds the claim of its job.
+    package var hasClaim: Bool { span?.claim.ownToken != nil }
+    /// Nil without a leader, or without a valid answer.
+    package var leader: Leader? { span?.leader }
 
     /// Call it several times a second.
     package mutating func advance(to now: Instant) -> [Action] {
         let actions = expire(at: now)
-        guard job == .none, let span, let leader = span.leader, isJobDue(in: span), now - span.began >= startDelay,
+        guard job == .none, let span, var leader = span.leader, let token = span.tokenOfJob, isJobDue(in: span),
+            now - span.began >= startDelay,
             // A restore of etcd may have returned the lead to the former leader before its answer expired.
             startDelay == .zero || span.lastAsked >= span.began + min(startDelay, Self.validity)
         else { return actions }
         job = .running
-        usedToken = leader.token
+        usedToken = token
+        leader.token = token
         self.span?.hasStartedJob = true
         return actions + [.start(leader, until: span.end)]
     }
@@ -112,7 +131,7 @@ package struct Leadership: Sendable {
         guard hasJob, let leader = span.leader, node.map({ $0.utf8.elementsEqual(leader.node.utf8) }) ?? true,
             !span.isRefused, !span.hasStartedJob
         else { return false }
-        return span.claim == .none || span.claim == .own && leader.token != usedToken
+        return span.claim == .none || span.claim.ownToken.map { $0 > usedToken ?? .min } == true
     }
 
     private mutating func beginSpan(of leader: Leader?, claim: Claim, asked: Instant, at now: Instant) -> [Action] {
@@ -142,4 +161,8 @@ package struct Leadership: Sendable {
         spentToken = usedToken
         return [.stop]
     }
+}
+
+extension Claim {
+    fileprivate var ownToken: Int64? { if case .own(let token) = self { token } else { nil } }
 }

@@ -10,8 +10,16 @@ final class LeadProcess {
         /// From SIGTERM to its end.
         let slowness: Duration
     }
+    /// What is the same in each run of one service on a machine.
+    struct Service {
+        var job: String?
+        var command = "schedule"
+        /// False for a process that only reads, as one before version 0.8 does.
+        var claims = true
+    }
 
     let node: String
+    let service: Service
     let etcd: EtcdConnection
     var frozenUntil = Instant(nanoseconds: 0)
     private(set) var isAlive = true
@@ -29,17 +37,26 @@ final class LeadProcess {
     /// Whether the job was stopped, until the process learns of its end.
     private var ending: Bool?
 
-    /// - Parameter claims: False for a process that only reads.
-    init(id: Int, node: String, claims: Bool, server: EtcdServer) {
+    init(id: Int, node: String, _ service: Service, server: EtcdServer) {
         self.node = node
+        self.service = service
         self.server = server
         etcd = EtcdConnection(to: server)
         leadership = Leadership(hasJob: true, node: node)
-        let candidate = Candidate(id: "\(id)", node: node, host: "image", pid: 1)
-        if claims { candidacy = Candidacy(candidate, in: GroupName("g"), keys: ClusterLife.keys, etcd: etcd) }
+        let candidate = Candidate(
+            id: "\(id)", node: node, host: "image", pid: 1, job: service.job, command: service.command)
+        if service.claims { candidacy = Candidacy(candidate, in: GroupName("g"), keys: ClusterLife.keys, etcd: etcd) }
     }
 
-    var isWorking: Bool { isAlive && !etcd.isCut && !etcd.losesAnswers && server.now >= frozenUntil }
+    /// Whether its job runs, or has succeeded and need not run again.
+    var servesJob: Bool {
+        if let job { return job.deadline > server.now }
+        let isCurrent = service.claims ? leadership.hasClaim : leadership.leader?.token == doneToken
+        return isWorking && doneToken != nil && doneToken == tokens.last && isCurrent
+    }
+
+    var reachesEtcd: Bool { isAlive && !etcd.isCut && server.now >= frozenUntil }
+    var isWorking: Bool { reachesEtcd && !etcd.losesAnswers }
 
     func end(isClean: Bool) {
         if isClean, isWorking, job == nil { candidacy?.withdraw(isClean: true) }

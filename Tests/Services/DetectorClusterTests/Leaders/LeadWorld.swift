@@ -9,29 +9,22 @@ import PhiHeartbeatProtocol
 /// Machines die, freeze, and are replaced or copied under their names. Any two of a machine, the detectors, and etcd are cut from
 /// each other. Faults overlap, and some last until the judge must have seen a job or a warning.
 final class LeadWorld {
-    enum Breach: String {
-        case sharedToken = "two jobs have one token"
-        case overlap = "two jobs run at once"
-        case noJob = "a job could run, none does, and no one is told"
-        case unnoticedLoss = "all processes have lost etcd after a job has run, and no one is told"
-        case keptLead = "a leader keeps the term of a job that is gone"
-        case lostLead = "the job of a sound leader is interrupted"
-        case needlessWarning = "a warning is open while the job runs"
-        case silentWait = "a process waits for its twin, and does not say so"
-    }
     private struct Machine {
         let node: NodeIdentity
         let incarnation: UInt32
         var isUp = true
         var sequence: UInt32 = 0
         var isCutFromDetectors = false
-        /// Nil if the machine runs no `phi lead`.
-        var process: LeadProcess?
+        /// Empty if the machine runs no `phi lead`.
+        let services: [LeadProcess.Service]
+        /// By the index of their service.
+        var processes: [Int: LeadProcess] = [:]
     }
 
-    private(set) var breaches: Set<Breach> = []
+    private(set) var judge = LeadJudge()
     private(set) var story: [String] = []
-    private let claims: Bool
+    /// What a machine with `phi lead` runs, unless it has an older version.
+    private let services: [LeadProcess.Service]
     private let server: EtcdServer
     private let pager = ModelReceiver(.pagerduty)
     private var detectors: [WholeDetector] = []
@@ -40,17 +33,15 @@ final class LeadWorld {
     private var random: SplitMix64
     private var repairs: [(second: Int, action: () -> Void)] = []
     private var second = 0
-    /// For how many seconds each state has lasted that must not last.
-    private var durations: [Breach: Int] = [:]
-    private var lastFault = 0
     private var lastToken: Int64?
-
-    /// A lease, a timeout, the time to restart `phi lead`, the wait of the warning, and the start of a job.
-    private static let timeToAct = 70
 
     /// - Parameter claims: False if all processes only read.
     init(seed: UInt64, claims: Bool = true) throws {
-        self.claims = claims
+        let layouts: [[LeadProcess.Service]] = [
+            [.init()], [.init()], [.init(), .init(job: "mail", command: "send")],
+            [.init(job: "cron"), .init(job: "mail", command: "send")], [.init(), .init(command: "send")],
+        ]
+        services = claims ? layouts[Int(seed % 5)] : [.init(claims: false)]
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
         let count = seed % 4 == 0 ? 2 : 1
@@ -58,12 +49,16 @@ final class LeadWorld {
             try WholeDetector(
                 "d\($0)", replicas: count, folder: .init(), receivers: [pager.receiver], server: server, hold: nil)
         }
+        // In some worlds only the first node has a candidate.
+        let isAlone = claims && seed % 3 == 0
         for name in ["a", "b", "c"].prefix(draw(1...3)) {
-            addMachine(try NodeIdentity(group: "g", name: name), runsLead: draw(0...7) > 0)
+            var own = draw(0...7) > 0 ? services : []
+            if isAlone { own = name == "a" ? services : Array(repeating: .init(claims: false), count: draw(0...1)) }
+            addMachine(try NodeIdentity(group: "g", name: name), running: own)
         }
     }
 
-    var startedJobs: Int { processes.reduce(0) { $0 + $1.tokens.count } }
+    var breaches: Set<LeadJudge.Breach> { judge.breaches }
 
     func run() throws {
         try pass(seconds: draw(1...25))
@@ -73,7 +68,7 @@ final class LeadWorld {
                 injectFault()
                 try pass(seconds: draw(0...14))
             }
-            try pass(seconds: Self.timeToAct + 20)
+            try pass(seconds: LeadJudge.timeToAct + 20)
             if draw(0...3) == 0 { try restore(snapshot) }
         }
     }
@@ -86,20 +81,30 @@ final class LeadWorld {
 
     private func note(fault text: String) {
         story.append("\(second) s: \(text)")
-        lastFault = second
+        judge.noteFault(at: second)
     }
 
-    private func addMachine(_ node: NodeIdentity, runsLead: Bool = true) {
-        machines.append(Machine(node: node, incarnation: UInt32(machines.count + 1)))
-        if runsLead { startProcess(on: machines.count - 1) }
-        note(fault: "machine \(machines.count - 1) starts as \(node.name)\(runsLead ? "" : ", without 'phi lead'")")
+    private func addMachine(_ node: NodeIdentity, running services: [LeadProcess.Service]) {
+        machines.append(Machine(node: node, incarnation: UInt32(machines.count + 1), services: services))
+        for service in services.indices { startProcess(service, on: machines.count - 1) }
+        judge.noteNewMachine()
+        note(fault: "machine \(machines.count - 1) starts as \(node.name), with \(services)")
     }
 
-    private func startProcess(on index: Int) {
-        guard machines[index].isUp, machines[index].process?.isAlive != true else { return }
+    /// Processes of an older version cannot tell that they have a twin, so their machines are not copied.
+    private func copyMachine(_ index: Int) {
+        let machine = machines[index]
+        let isOlder = services[0].claims && machine.services.contains { !$0.claims }
+        if !isOlder { addMachine(machine.node, running: services) }
+    }
+
+    private func startProcess(_ service: Int, on index: Int) {
+        let machine = machines[index]
+        guard machine.isUp, machine.services.indices.contains(service), machine.processes[service]?.isAlive != true
+        else { return }
         processes.append(
-            LeadProcess(id: processes.count, node: machines[index].node.name, claims: claims, server: server))
-        machines[index].process = processes.last
+            LeadProcess(id: processes.count, node: machine.node.name, machine.services[service], server: server))
+        machines[index].processes[service] = processes.last
     }
 
     private func fault(_ text: String, canLast: Bool = true, set: @escaping (Bool) -> Void) {
@@ -113,35 +118,43 @@ final class LeadWorld {
         let living = machines.indices.filter { machines[$0].isUp }
         let leading = living.filter { machines[$0].node.name == leader.value?.node }
         guard let index = (draw(0...2) > 0 && !leading.isEmpty ? leading : living).randomElement(using: &random) else {
-            return addMachine(machines[0].node)
+            return copyMachine(0)
         }
-        let process = machines[index].process
+        // A fault strikes one process of the machine, or all.
+        let struck = draw(0...1) == 0 ? [draw(0...services.count - 1)] : Array(services.indices)
+        let own = struck.compactMap { machines[index].processes[$0] }
+        let place = "machine \(index) \(struck)"
         let detector = detectors[draw(0...detectors.count - 1)].member
         switch draw(0...12) {
-        case 0, 1: fault("machine \(index) loses etcd") { process?.etcd.isCut = $0 }
-        case 2: fault("machine \(index) loses answers", canLast: false) { process?.etcd.losesAnswers = $0 }
+        case 0, 1: fault("\(place) loses etcd") { for process in own { process.etcd.isCut = $0 } }
+        case 2:
+            fault("\(place) loses answers", canLast: false) { for process in own { process.etcd.losesAnswers = $0 } }
         case 3: fault("machine \(index) loses the detectors") { self.machines[index].isCutFromDetectors = $0 }
         case 4: fault("a detector loses etcd", canLast: false) { detector?.etcd.isCut = $0 }
         case 5: fault("a detector loses the nodes", canLast: false) { detector?.isCutFromNodes = $0 }
         case 6: fault("etcd is away", canLast: false) { [server] in if $0 { server.stop() } else { server.start() } }
-        case 7: fault("'phi lead' freezes on \(index)") { process?.frozenUntil = Instant(nanoseconds: $0 ? .max : 0) }
+        case 7:
+            fault("'phi lead' freezes on \(place)") {
+                for process in own { process.frozenUntil = Instant(nanoseconds: $0 ? .max : 0) }
+            }
         case 8:
             let isClean = draw(0...1) == 0
-            fault("'phi lead' ends on \(index)") {
-                if $0 { process?.end(isClean: isClean) } else { self.startProcess(on: index) }
+            fault("'phi lead' ends on \(place)") { begins in
+                for process in own where begins { process.end(isClean: isClean) }
+                for service in struck where !begins { self.startProcess(service, on: index) }
             }
         case 9:
-            note(fault: "the job succeeds on \(index)")
-            process?.finishJob()
+            note(fault: "the job succeeds on \(place)")
+            for process in own { process.finishJob() }
         case 10:
             note(fault: "machine \(index) dies")
             machines[index].isUp = false
-            process?.end(isClean: false)
-            if draw(0...1) == 0 { addMachine(machines[index].node) }
+            for process in machines[index].processes.values { process.end(isClean: false) }
+            if draw(0...1) == 0 { copyMachine(index) }
         case 11:
             fault("machine \(index) loses the detectors") { self.machines[index].isCutFromDetectors = $0 }
-            repairs.append((second + draw(0...10), { self.addMachine(self.machines[index].node) }))
-        default: addMachine(machines[index].node)
+            repairs.append((second + draw(0...10), { self.copyMachine(index) }))
+        default: copyMachine(index)
         }
     }
 
@@ -167,7 +180,7 @@ final class LeadWorld {
             repairs.removeAll { $0.second <= second }
             for repair in due {
                 repair.action()
-                lastFault = second
+                judge.noteFault(at: second)
             }
             server.endLeases()
             server.written = []
@@ -176,13 +189,13 @@ final class LeadWorld {
             for _ in 0..<5 {
                 for detector in detectors { _ = detector.member?.turn() }
                 for process in processes { process.turn() }
-                if processes.count(where: { $0.job != nil }) > 1 { breach(.overlap) }
+                judge.examineJobs(of: processes)
                 server.now = server.now + .milliseconds(190)
             }
             for detector in detectors {
                 try detector.send { try pager.receive($0, second: second, time: Timestamp(virtual: server.now)) }
             }
-            judge()
+            examine()
         }
     }
 
@@ -197,49 +210,25 @@ final class LeadWorld {
 
     // MARK: Promises
 
-    private func breach(_ breach: Breach) {
-        if breaches.insert(breach).inserted { story.append("\(second) s: BROKEN: \(breach.rawValue)") }
-    }
-
-    private func forbid(_ state: Breach, _ isPresent: Bool, forOver seconds: Int) {
-        durations[state] = isPresent ? durations[state, default: 0] + 1 : 0
-        if durations[state, default: 0] > seconds { breach(state) }
-    }
-
     /// Of machines with one name, the detectors follow the one that has started last.
     private func isHeard(_ node: String) -> Bool {
         machines.last { $0.node.name == node }.map { $0.isUp && !$0.isCutFromDetectors } ?? false
     }
 
-    private func judge() {
-        let tokens = processes.flatMap(\.tokens)
-        if Set(tokens).count < tokens.count { breach(.sharedToken) }
-        let token = leader.token
-        if token != lastToken {
-            story.append("\(second) s:   \(leader.value?.node ?? "no node") leads with \(token ?? 0)")
+    private func examine() {
+        if exchange(&lastToken, with: leader.token) != leader.token {
+            story.append("\(second) s:   \(leader.value?.node ?? "no node") leads with \(leader.token ?? 0)")
         }
-
-        let isSound =
-            server.isUp && detectors.allSatisfy { $0.member?.etcd.isCut == false && $0.member?.isCutFromNodes == false }
-        let holder = processes.first { token.map($0.tokens.contains) == true }
-        let hasJob = holder.map { $0.job?.token == token || $0.doneToken == token && $0.isWorking } ?? false
-        let couldRun = processes.contains { $0.isWorking && isHeard($0.node) }
-        let isWarned = pager.alerts.keys.contains { $0.hasSuffix("unclaimed-lead/g") }
-        forbid(.noJob, isSound && couldRun && !hasJob && !isWarned, forOver: Self.timeToAct)
-        forbid(.needlessWarning, isSound && hasJob && isWarned, forOver: 20)
-        guard claims else { return lastToken = token }
-
-        forbid(.keptLead, isSound && holder != nil && !hasJob && token == lastToken, forOver: 35)
-        let haveLostEtcd =
-            !processes.isEmpty && processes.allSatisfy { $0.isAlive && $0.etcd.isCut && isHeard($0.node) }
-        let isClaimKept = server.data.keys[ClusterLife.keys.claim(GroupName("g"))] != nil
-        forbid(.unnoticedLoss, isSound && haveLostEtcd && isClaimKept && !isWarned, forOver: Self.timeToAct)
-        let twins = processes.filter { $0 !== holder && $0.isWorking && $0.node == holder?.node }
-        forbid(.silentWait, isSound && hasJob && !twins.allSatisfy(\.saysWhyItWaits), forOver: 3)
-        let former = processes.first { lastToken.map($0.tokens.contains) == true }
-        if token != lastToken, let former, former.isWorking, isHeard(former.node), second - lastFault > 30 {
-            breach(.lostLead)
+        let areDetectorsSound = detectors.allSatisfy {
+            $0.member?.etcd.isCut == false && $0.member?.isCutFromNodes == false
         }
-        lastToken = token
+        let scene = LeadJudge.Scene(
+            second: second, processes: processes, leader: leader.value?.node, token: leader.token,
+            heardNodes: Set(machines.map(\.node.name).filter(isHeard)), isSound: server.isUp && areDetectorsSound,
+            isWarned: pager.alerts.keys.contains { $0.hasSuffix("unclaimed-lead/g") },
+            hasClaims: server.data.keys.keys.contains { $0.contains("/claims/") })
+        let earlier = judge.breaches
+        judge.examine(scene)
+        story += judge.breaches.subtracting(earlier).map { "\(second) s: BROKEN: \($0.rawValue)" }
     }
 }

@@ -32,7 +32,7 @@ import Testing
         #expect((0..<40).contains { LeadershipLife(seed: $0, startDelay: .seconds(5)).faults == ["two jobs overlap"] })
     }
 
-    @Test(arguments: historySeeds(24, quickly: 4))
+    @Test(arguments: historySeeds(30, quickly: 5))
     func `has a token of its own, and runs when it could or someone is told, in random worlds`(seed: UInt64) throws {
         let world = try LeadWorld(seed: seed)
         try world.run()
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `shares its token in those worlds, and runs nowhere, if no process claims its term`() throws {
-        var missing: Set<LeadWorld.Breach> = [.sharedToken, .noJob]
+        var missing: Set<LeadJudge.Breach> = [.sharedToken, .noJob]
         for seed in 0..<40 as Range<UInt64> where !missing.isEmpty {
             let world = try LeadWorld(seed: seed, claims: false)
             try world.run()
@@ -57,6 +57,23 @@ import Testing
         #expect(leadership.advance(to: at(13.9)) == [])
         #expect(leadership.advance(to: at(14)) == [.stop, .announceUnknown])
         #expect(leadership.receive(a, asked: at(10), at: at(15)) == [])
+    }
+
+    @Test func `with a name has the token of its claim, and runs on when the token of its leader rises`() {
+        var leadership = Leadership(hasJob: true, node: "a", startDelay: .zero)
+        var withOwnToken = a
+        withOwnToken.token += 1
+        var renewed = a
+        renewed.token += 2
+        let claim = Claim.own(token: withOwnToken.token)
+        #expect(
+            leadership.receive(a, claim: claim, asked: at(0), at: at(0)) == [
+                .announce(a), .start(withOwnToken, until: at(5)),
+            ])
+        #expect(
+            leadership.receive(renewed, claim: claim, asked: at(1), at: at(1)) == [
+                .announce(renewed), .extend(until: at(6)),
+            ])
     }
 
     @Test func `does not start on answers from before the former leader's have expired`() {

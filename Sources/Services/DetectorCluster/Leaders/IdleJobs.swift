@@ -1,0 +1,60 @@
+import PhiAccrual
+
+/// Finds the jobs of one group that should run and may not, and says why.
+///
+/// The leader keeps the lead meanwhile: it may run other jobs, or do its work without `phi lead`. So a person must be told.
+struct IdleJobs {
+    private let name: GroupName
+    private let group: ClusterView.Group
+    private let leader: LeaderRecord
+    /// In the order of their nodes.
+    private let candidates: [Candidate]
+    private let keys: ClusterKeys
+
+    /// For each group with such jobs, the sentences about them.
+    static func warnings(in view: ClusterView) -> [GroupName: String] {
+        var warnings: [GroupName: String] = [:]
+        // If the leader has lost all its candidates, the lead is about to move on.
+        for (name, group) in view.groups where !view.hasLostCandidates(leaderOf: name) {
+            guard let leader = group.leader.value else { continue }
+            let candidates = (view.candidates[name] ?? [:]).values.sorted { ($0.node, $0.id) < ($1.node, $1.id) }
+            let sentences = IdleJobs(name: name, group: group, leader: leader, candidates: candidates, keys: view.keys)
+                .all
+            if !sentences.isEmpty { warnings[name] = sentences.joined(separator: ". ").escapingControls }
+        }
+        return warnings
+    }
+
+    private var all: [String] {
+        let byJob = Dictionary(grouping: candidates, by: \.jobName)
+        return Set(byJob.keys).union(group.claims.keys).sorted().compactMap { job in
+            let claim = group.claims[job] ?? Stored()
+            let processes = byJob[job] ?? []
+            guard group.leader.isClaimed(by: claim), let holder = processes.first(where: { $0.id == claim.value?.id })
+            else { return sentence(aboutUnclaimed: job, lastClaim: claim.value, waiting: processes.first) }
+            let other = processes.first { leader.isNode(of: $0) && $0.differsInCommand(from: holder) }
+            return other.map { sentence(about: $0, waitingFor: holder) }
+        }
+    }
+
+    /// Nil if no process waits, and the last one has ended as it should.
+    private func sentence(aboutUnclaimed job: JobName, lastClaim: Candidate?, waiting: Candidate?) -> String? {
+        let subject = job == .unnamed ? "The job" : "The job \(job)"
+        let command = job == .unnamed ? "'phi lead'" : "'phi lead --job \(job)'"
+        let version = job == .unnamed ? "0.8.0" : "0.9.0"
+        func sentence(because reason: String) -> String {
+            "\(subject) of group \(name) may run nowhere: \(reason), and the leader \(leader.node) has not claimed its token. "
+                + "Check that \(command) runs on \(leader.node), has version \(version) or later, and can write to etcd"
+        }
+        if let waiting { return sentence(because: "\(waiting.node) waits") }
+        guard let lastClaim, lastClaim.stopped != true else { return nil }
+        return sentence(because: "\(command) on \(lastClaim.node) has failed or lost etcd")
+            + ". If the group no longer needs this job, run 'etcdctl del \(keys.claim(name, job: job))'"
+    }
+
+    private func sentence(about waiting: Candidate, waitingFor holder: Candidate) -> String {
+        "A job of group \(name) does not run: on the leader \(leader.node), 'phi lead' (process \(waiting.pid) on \(waiting.host)) "
+            + "waits for process \(holder.pid) on \(holder.host), which has another command. "
+            + "To run both, give each its own --job NAME"
+    }
+}
