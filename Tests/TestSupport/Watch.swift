@@ -124,6 +124,7 @@ package enum Emitted: Hashable, Sendable {
     case change(String, level: Int = 0, Verdict, Verdict, at: Int64)
     case notice(Notice.Code, at: Int64)
     case hold(HoldChange.Phase, of: String?, at: Int64)
+    case carrier(Carrier, isSilent: Bool, at: Int64)
 }
 
 extension [Event] {
@@ -134,6 +135,7 @@ extension [Event] {
                 .change(change.node.name, level: change.level, change.from, change.to, at: change.at.nanoseconds)
             case .notice(let notice): .notice(notice.code, at: notice.at.nanoseconds)
             case .hold(let hold): .hold(hold.phase, of: hold.group, at: hold.at.nanoseconds)
+            case .carrier(let change): .carrier(change.carrier, isSilent: change.isSilent, at: change.at.nanoseconds)
             }
         }
     }

@@ -84,7 +84,7 @@ extension Event {
         switch self {
         case .transition(let change): change.node
         case .notice(let notice): notice.node
-        case .hold: nil
+        case .hold, .carrier: nil
         }
     }
 }

@@ -97,7 +97,7 @@ package struct SuspicionEndings: Sendable {
             if notice.code == .paused { noteOutage(of: node) }
             // A node that was never heard has no silence, and may vanish without an event.
             if notice.code == .resumed, notice.silence != nil { pauseEnds[node] = notice.at }
-        case .transition, .hold: break
+        case .transition, .hold, .carrier: break
         }
         return nil
     }

@@ -14,8 +14,8 @@ enum RecordingFormat {
     /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
     /// Format 12 has absences. Format 13 has checkpoints of layout 13, and pings as records of their own.
     /// Format 14 has checkpoints of layout 14, the stated waits for alerts in its header, and queued heartbeats.
-    /// Format 15 has checkpoints of layout 15, and carriers.
-    static let version: UInt32 = 15
+    /// Format 15 has checkpoints of layout 15, and carriers. Format 16 has checkpoints of layout 16.
+    static let version: UInt32 = 16
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.

@@ -17,6 +17,8 @@ extension Event {
             return "\(seconds) hold \(change.phase.rawValue) \(change.group ?? "all"): "
                 + "\(change.overdue) overdue, \(change.heard) heard"
                 + (change.carrier.map { ", behind the \($0)" } ?? "")
+        case .carrier(let change):
+            return "\(seconds) carrier \(change.isSilent ? "silent" : "heard"): \(change.carrier)"
         }
     }
 }

@@ -261,6 +261,7 @@ extension Event {
         case .transition(let transition): transition.at
         case .notice(let notice): notice.at
         case .hold(let change): change.at
+        case .carrier(let change): change.at
         }
     }
 }

@@ -16,9 +16,7 @@ struct SimulatedRelays {
         var link = links.removeValue(forKey: relay) ?? open(relay, at: now)
         defer { links[relay] = link }
         if isAwaited { reports.append(.active(link.connection.id)) }
-        guard link.nodes.insert(node).inserted, link.nodes.count >= Carrier.minWitnesses else { return }
-        let new = link.nodes.count == Carrier.minWitnesses ? link.nodes.sorted { $0.rawValue < $1.rawValue } : [node]
-        reports.append(.carried(new, by: link.connection))
+        if link.nodes.insert(node).inserted { reports.append(.carried([node], by: link.connection)) }
     }
 
     mutating func note(_ closed: ClosedConnection) {

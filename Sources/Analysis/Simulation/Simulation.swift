@@ -178,7 +178,7 @@ private final class EventRecorder {
         case .hold(let change) where instant >= start:
             if change.phase == .begins { holds += 1 }
             if change.phase == .omitted { omittedHolds += 1 }
-        case .hold: break
+        case .hold, .carrier: break
         case .notice: break
         }
         if instant >= start { onEvent(event, instant - start) }

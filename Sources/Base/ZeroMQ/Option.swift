@@ -125,6 +125,9 @@ extension Socket.Option {
     package static let routingID = Self(
         "ZMQ_ROUTING_ID", ZMQ_ROUTING_ID, takes: "1 to 255 bytes that do not begin with a zero byte")
 
+    /// A property that the peer gets in the handshake. The number is from zmq.h, as that of `zapEnforceDomain` is.
+    package static let metadata = Self("ZMQ_METADATA", 95, takes: "a text of the form X-Name:value")
+
     // Security.
 
     package static let curveServer = Self("ZMQ_CURVE_SERVER", ZMQ_CURVE_SERVER, takes: "0 or 1")

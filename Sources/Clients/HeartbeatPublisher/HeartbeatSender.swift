@@ -29,10 +29,11 @@ package struct HeartbeatSender: ~Copyable {
     ///     the few of one node.
     ///   - interval: The time between its heartbeats. The default suits a sender that serves many nodes.
     ///   - monitoring: `awaitsSubscribers` needs `always`.
+    ///   - declaration: Nil if the heartbeats are those of this program.
     ///   - context: Nil for a new one.
     package init(
         connect: [Endpoint], bind: [Endpoint], queue: Int32 = 16, interval: Duration = .seconds(1),
-        monitoring: Connector.Monitoring = .always,
+        monitoring: Connector.Monitoring = .always, as declaration: CarrierDeclaration? = nil,
         in context: Context? = nil
     ) throws(ZeroMQError) {
         // Peers see a PUB. An XPUB also reports subscriptions; verbose, it reports each one, even those that a relay
@@ -40,6 +41,7 @@ package struct HeartbeatSender: ~Copyable {
         let context = if let context { context } else { try Context() }
         let socket = try Socket.bestEffortPublisher(queue: queue, in: context)
         try socket.set(.xpublishVerbose, to: 1)
+        if let declaration { try socket.set(.metadata, to: declaration.metadata) }
         // What arrives are subscriptions to heartbeats, by at most the first byte of their keys.
         try socket.setMaximumMessageSize(64)
         var bound: [Endpoint] = []

@@ -28,6 +28,10 @@ package struct FeedMirror: Sendable {
     private var presentLabels: [NodeIdentity: [String: String]] = [:]
     private var pauses: Input?
     private var droppedNodes: Input?
+    /// Nil until the source has said anything about them.
+    private var silentCarriers: Set<Carrier>?
+    /// Whether a notice about a carrier has come since the detectors' last answer. Their next answer may be older than that notice.
+    private var hasNewsOfCarriers = false
     /// False while the feed delivers its state.
     private var isLive = false
     /// Whether the tracker has a snapshot, and gets each event.
@@ -82,7 +86,11 @@ package struct FeedMirror: Sendable {
             guard let node = message.node else { break }
             let count = undecided[node, default: 0] + (notice.meaning == .undecided ? 1 : -1)
             undecided[node] = count > 0 ? count : nil
-        case .notice: break
+        case .notice(let notice):
+            guard let carrier = notice.carrierID else { break }
+            hasNewsOfCarriers = true
+            let others = (silentCarriers ?? []).subtracting([carrier])
+            silentCarriers = notice.meaning == .carrierSilent ? others.union([carrier]) : others
         }
         if !isTracking, message.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {
             amendments.append(message)
@@ -119,11 +127,19 @@ package struct FeedMirror: Sendable {
         return isTracking ? dequeueAnswers() : []
     }
 
+    /// What the detectors have answered. It corrects the notices, which a late subscriber has missed, and a quorum does not pass on.
+    package mutating func note(silentCarriers all: [Carrier]) -> [Input] {
+        if exchange(&hasNewsOfCarriers, with: false) { return [] }
+        silentCarriers = Set(all)
+        return isTracking ? [.silentCarriers(all)] : []
+    }
+
     private mutating func dequeueAnswers() -> [Input] { [pauses.take(), droppedNodes.take()].compactMap(\.self) }
 
     /// Events were lost. The whole state follows.
     package mutating func noteGap() {
         verdicts = [:]
+        silentCarriers = nil
         isLive = false
         isTracking = false
     }
@@ -160,7 +176,9 @@ package struct FeedMirror: Sendable {
         let labels = dequeuePresentLabels()
         let snapshot = VerdictSnapshot(firstLevel: firstLevel) { [verdicts] in AnySequence((verdicts[$0] ?? [:]).values)
         }
-        return [.snapshot(snapshot), labels] + dequeueAnswers() + [.missedEvents(exchange(&amendments, with: []))]
+        let carriers = silentCarriers.map { [Input.silentCarriers($0.sorted())] } ?? []
+        let missed = Input.missedEvents(exchange(&amendments, with: []))
+        return [.snapshot(snapshot), labels] + carriers + dequeueAnswers() + [missed]
     }
 }
 

@@ -32,7 +32,7 @@ package enum Blindness: Hashable, Sendable {
     case expiry(group: String)
     /// The detector was down when jobs of a group ran, and their next runs are far away.
     case unknownRuns(group: String)
-    /// The leader of a group may run no job, while a process of `phi lead` waits on another node.
+    /// The leader of a group may not run one of its jobs.
     case unclaimedLead(group: String)
     /// Another shard has the jobs that this detector had before its start.
     case movedJobs
@@ -98,7 +98,7 @@ struct BlindSpots: Sendable {
     private var spots: [Subject: Spot] = [:]
     private var timers = Timers<Subject>()
     /// The groups that are held only behind a carrier. They share the incident of all groups, because they have one cause.
-    private var heldCarriers: [String: Carrier] = [:]
+    private var heldCarriers: [String: String] = [:]
     var after: Duration
     /// The groups that the observer's cluster holds. A nil element stands for all groups. Without a list, each hold is reported.
     var holdsOfCluster: [String?]?
@@ -139,7 +139,7 @@ struct BlindSpots: Sendable {
     /// Applies a notice that is about no single node.
     mutating func apply(_ notice: NoticeMessage, at now: Instant) {
         if notice.meaning == .hold(.begins), let group = notice.group, heldCarriers.count < IncidentBook.maxOpen {
-            heldCarriers[group] = notice.carrier.flatMap(Carrier.init(writtenAs:))
+            heldCarriers[group] = notice.carrier
         }
         switch notice.meaning {
         case .hold(.begins): beginHold(of: notice.group, at: now)
@@ -295,7 +295,7 @@ extension Blindness {
         case .undecided: "The detectors reach a verdict on each node again"
         case .unknownRuns(let group): "No job of group \(group) is waiting with an unknown result any more"
         case .unclaimedLead(let group):
-            "The leader of group \(group) has claimed its token, or no 'phi lead' waits for it any more"
+            "The leader of group \(group) has claimed its jobs, or no 'phi lead' waits for it any more"
         case .movedJobs: "The jobs that have moved are now left to their new shard"
         case .lockout: "No known node is shut out any more"
         case .refusal(let group): "No node of group \(group) is refused any more"

@@ -16,8 +16,8 @@ struct Fleet: Sendable {
         var failure: String?
         var timeout: Int64 = 0  // ns
         var labels: [String: String] = [:]
-        /// The carrier that fell silent with it.
-        var carrier: Carrier?
+        /// The `description` of the carrier that its suspicion names, until that carrier is heard.
+        var carrier: String?
         var isJob = false
         var isPaused = false
         /// Whether it came back during its present pause.
@@ -89,7 +89,10 @@ struct Fleet: Sendable {
     private var freeSlots: [Slot] = []
     /// By parent, the nodes that are down.
     private var downChildren: [NodeIdentity: Set<Slot>] = [:]
-    private var carried: [Carrier: Set<Slot>] = [:]
+    /// By carrier, the nodes whose suspicions name it.
+    private var carried: [String: Set<Slot>] = [:]
+    /// The carriers that the detector finds silent, by their descriptions. Only these are domains.
+    private var silentCarriers: [String: Carrier] = [:]
     /// The targets for which a prober has said goodbye because it stopped.
     private(set) var unprobed: Set<Slot> = []
     /// The labels that may form a domain; nil: all.
@@ -120,11 +123,12 @@ struct Fleet: Sendable {
         }
     }
 
-    /// Whether so many nodes are down with the node's carrier that the carrier is the likely cause.
-    func isDownWithCarrier(_ slot: Slot) -> Bool {
-        guard let carrier = self[slot].carrier, let id = domains.id(of: .carrier(carrier)) else { return false }
-        return domains[id].down >= Carrier.minWitnesses
-    }
+    /// The node's carrier, if the node has fallen silent with it, and it is still silent.
+    func silentCarrier(of slot: Slot) -> Carrier? { self[slot].carrier.flatMap { silentCarriers[$0] } }
+
+    func isDownWithCarrier(_ slot: Slot) -> Bool { silentCarrier(of: slot) != nil }
+
+    var allSilentCarriers: some Sequence<Carrier> { silentCarriers.values }
 
     func lastFailure(of slot: Slot) -> Timestamp { onsets[slot]?.time ?? self[slot].since }
 
@@ -169,18 +173,21 @@ struct Fleet: Sendable {
             for id in assignDomains(to: slot) { domains.release(id) }
         }
         count(slot, sign: 1)
-        if let carrier { dissolveIfRepaired(carrier) }
     }
 
-    /// One node that is back shows that its carrier works again. The others are then down for reasons of their own.
-    private mutating func dissolveIfRepaired(_ carrier: Carrier) {
-        guard let id = domains.id(of: .carrier(carrier)), domains[id].up > 0 || domains[id].down == 0 else { return }
-        for slot in carried[carrier, default: []].sorted() {
+    /// A carrier that is heard is no longer the cause of any node, not even if it falls silent again.
+    /// - Returns: Whether that is news.
+    mutating func set(_ carrier: Carrier, isSilent: Bool) -> Bool {
+        let name = carrier.description
+        guard isSilent != (silentCarriers[name] != nil) else { return false }
+        silentCarriers[name] = isSilent ? carrier : nil
+        for slot in carried[name, default: []].sorted() {
             count(slot, sign: -1)
-            nodes[Int(slot)].carrier = nil
+            if !isSilent { nodes[Int(slot)].carrier = nil }
             for id in assignDomains(to: slot) { domains.release(id) }
             count(slot, sign: 1)
         }
+        return true
     }
 
     mutating func change(domainNames: [String]?) {
@@ -203,9 +210,8 @@ struct Fleet: Sendable {
         flapping[slot] = nil
         resumptions[slot] = nil
         forgetFailure(of: slot)
-        let carrier = exchange(&nodes[Int(slot)], with: Node(identity)).carrier
+        nodes[Int(slot)] = Node(identity)
         freeSlots.append(slot)
-        if let carrier { dissolveIfRepaired(carrier) }
     }
 
     /// Keeps what a suspicion says about the failure. Call it before the node or its flapping is changed.
@@ -232,7 +238,7 @@ struct Fleet: Sendable {
     /// - Returns: The node's former domains, which the caller must release.
     private mutating func assignDomains(to slot: Slot) -> [Domains.ID] {
         var new = domains.retain(group: self[slot].identity.group, labels: self[slot].labels, names: domainNames)
-        if let carrier = self[slot].carrier { new.append(domains.retain(.carrier(carrier))) }
+        if let carrier = silentCarrier(of: slot) { new.append(domains.retain(.carrier(carrier))) }
         return exchange(&nodes[Int(slot)].domains, with: new)
     }
 
@@ -267,7 +273,7 @@ extension Fleet.Node {
         if verdict == .new, new.isTrust { appeared = new.since }
         if !staysDown { since = new.since }
         if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
-        if !staysSuspected, new.verdict == .suspected { carrier = new.carrier }
+        if !staysSuspected { carrier = new.verdict == .suspected ? new.carrier : nil }
         if !new.isTrust { failure = staysSuspected ? failure ?? new.failure : new.failure }
         // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
         let hasOlderLabels = staysSuspected && new.since <= since

@@ -24,6 +24,8 @@ extension IncidentTracker {
         /// incidents count only before the first snapshot, which would give one incident for nodes that have failed at different times.
         case incidentsOfOthers([UInt8], Timestamp)
         case beacon(Beacon)
+        /// All carriers that are silent. The list must not be older than the last notice about a carrier.
+        case silentCarriers([Carrier])
         /// The groups whose suspicions the cluster holds; nil stands for all groups.
         case holdsOfCluster([String?])
         /// Why the observer cannot judge, as a sentence; nil if it can again.

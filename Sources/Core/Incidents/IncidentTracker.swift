@@ -199,6 +199,7 @@ package struct IncidentTracker: Sendable {
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .incidentsOfOthers(let bytes, let time): adopt(bytes, at: Moment(now: now, time: time))
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
+        case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all)
         case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
         case .settings(let settings):
@@ -272,6 +273,7 @@ package struct IncidentTracker: Sendable {
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
+            if let carrier = notice.carrierID { troubles.note(carrier, isSilent: notice.meaning == .carrierSilent) }
             guard let node = event.node else { return blindSpots.apply(notice, at: now) }
             apply(notice, about: node, at: now)
         }

@@ -14,8 +14,8 @@ package struct NodeVerdict: Hashable, Sendable {
     package var failure: String?
     /// Only a suspicion says it.
     var isProbed = false
-    /// The carrier that has fallen silent with a suspected node.
-    var carrier: Carrier?
+    /// The `description` of the carrier through which nothing else arrived either when the node was suspected.
+    var carrier: String?
     /// The silence at the transition.
     package var silence = Duration.zero
     /// The time between its heartbeats; zero if that is unknown.
@@ -66,7 +66,7 @@ package struct NodeVerdict: Hashable, Sendable {
             labels: transition.labels)
         failure = transition.failure ?? transition.failureWithoutResult
         isProbed = transition.target != nil
-        carrier = transition.carrier.flatMap(Carrier.init(writtenAs:))
+        carrier = transition.carrier
         isFirstTrust = isTrust && cause == nil && transition.from != .suspected && transition.from != .left
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)

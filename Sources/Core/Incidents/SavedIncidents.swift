@@ -165,8 +165,11 @@ extension NodeTroubles {
     mutating func restore(outage open: SavedIncidents.Open, savedAt time: Timestamp, at moment: Moment) -> Bool {
         guard let cause = Outage.Cause(Subject(of: open.incident)) else { return false }
         var outage = Outage(cause, since: open.onset ?? open.incident.began, at: moment.now)
+        // The carrier counts as silent until the detector says otherwise.
+        let carrier = open.hasLostCause ? nil : cause.carrier
+        if let carrier { note(carrier, isSilent: true) }
         for var node in open.nodes {
-            if !open.hasLostCause { node.verdict.carrier = cause.carrier }
+            node.verdict.carrier = carrier?.description
             outage.members.insert(restore(node, isDown: true, at: moment))
         }
         outage.losses = open.losses

@@ -22,6 +22,8 @@ package final class DetectorPoller: Sendable {
         var dropped: [DroppedNode]?
         /// The present labels of the suspected and the paused nodes; nil if they were not asked for.
         var labels: [NodeIdentity: [String: String]]?
+        /// The carriers that as many detectors find silent as make a verdict; nil if fewer have answered that.
+        var silentCarriers: [Carrier]?
         /// The events that were requested with `requestEvents`.
         var missedEvents: [EventMessage] = []
     }
@@ -94,12 +96,14 @@ package final class DetectorPoller: Sendable {
         var hearing: [NodeIdentity: Int] = [:]
         var pauses: [[NodeIdentity: Incident.Pause]] = []
         var dropped: [[DroppedNode]] = []
+        var carriers: [[Carrier]] = []
         for (index, detector) in detectors.enumerated() {
             do {
                 var client = try ControlClient(endpoint: detector.control)
                 let status = try client.status(within: .seconds(2))
                 answers.levels = answers.levels ?? status.levels.map(\.name)
                 answers.scopes[index] = status.alertScope
+                if let silent = status.silentCarriers { carriers.append(silent) }
                 let needsLabels = wanted.needsLabels && answers.labels == nil
                 let paused = wanted.needsPauses || needsLabels ? try Self.nodes(in: .paused, at: &client) : []
                 if wanted.needsPauses { pauses.append(Self.pauses(of: paused)) }
@@ -117,6 +121,7 @@ package final class DetectorPoller: Sendable {
                 // The feed reports a detector that is away. This one is asked again in the next round.
             }
         }
+        answers.silentCarriers = Self.carriers(inAtLeast: quorum?.required ?? 1, of: carriers)
         if !pauses.isEmpty { answers.pauses = Self.ofMajority(pauses) }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
         if wanted.needsLabels, answers.labels == nil { wishes.withLock { $0.needsLabels = true } }
@@ -138,6 +143,11 @@ package final class DetectorPoller: Sendable {
         Dictionary(grouping: lists.joined(), by: \.key).compactMapValues { versions in
             versions.map(\.value).sorted { $0.until > $1.until }.dropFirst(lists.count / 2).first
         }
+    }
+
+    private static func carriers(inAtLeast required: Int, of lists: [[Carrier]]) -> [Carrier]? {
+        guard lists.count >= required else { return nil }
+        return Dictionary(grouping: lists.joined(), by: \.self).filter { $0.value.count >= required }.keys.sorted()
     }
 
     private static func labels(of found: [(NodeIdentity, NodesAnswer.Node)]) -> [NodeIdentity: [String: String]] {

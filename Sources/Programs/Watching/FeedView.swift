@@ -123,7 +123,7 @@ package final class FeedView: Sendable {
             Console.note(
                 "another detector has taken over; its verdicts follow, but notices and short suspicions may be missing")
         case .repeated(let message): hooks?.recall(message)
-        case .definition: break
+        case .definition, .silentCarriers: break
         }
     }
 

@@ -82,9 +82,9 @@ struct JournalFeed {
             if !exchange(&isLive, with: true) { deliver(.live(epoch: epoch, sequence: page.through)) }
             if MonotonicClock.now >= nextCheck {
                 nextCheck = MonotonicClock.now + .seconds(1)
-                if let problem = try client.status(within: Self.timeout).cluster?.problem {
-                    throw ControlError(.busy, problem)
-                }
+                let present = try client.status(within: Self.timeout).cluster
+                if let problem = present?.problem { throw ControlError(.busy, problem) }
+                if let carriers = present?.silentCarriers { deliver(.silentCarriers(carriers)) }
                 deliver(.trouble(nil))
             }
             _ = try read(.news, since: page.through, epoch: epoch, at: &client)

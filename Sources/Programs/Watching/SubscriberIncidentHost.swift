@@ -55,6 +55,7 @@ package final class SubscriberIncidentHost: IncidentHost {
             case .definition(let levels, let id):
                 state.scope.note(clusterID: id)
                 return state.mirror.note(levels: levels)
+            case .silentCarriers(let all): return state.mirror.note(silentCarriers: all)
             case .lag(let lag): Console.note("alerts: \(lag)")
             case .unknown, .interrupted, .note, .repeated: break
             }
@@ -70,6 +71,7 @@ package final class SubscriberIncidentHost: IncidentHost {
             let time = time(of: MonotonicClock.now)
             if let pauses = answers.pauses { inputs += state.mirror.note(pauses: pauses, at: time) }
             if let dropped = answers.dropped { inputs += state.mirror.note(dropped: dropped, at: time) }
+            if let carriers = answers.silentCarriers { inputs += state.mirror.note(silentCarriers: carriers) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }
             if !answers.missedEvents.isEmpty { inputs.append(.missedEvents(answers.missedEvents)) }
             return inputs

@@ -36,6 +36,8 @@ package enum VerdictFeed: Sendable {
         case lag(FeedLag)
         /// Why a node that failed now would go unnoticed; nil if it would be noticed. It comes again and again.
         case trouble(String?)
+        /// All carriers that a cluster finds silent.
+        case silentCarriers([Carrier])
         /// The levels and the id of a cluster. They come before its events.
         case definition(levels: [String], id: String)
     }

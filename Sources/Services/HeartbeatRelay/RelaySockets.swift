@@ -28,6 +28,7 @@ final class RelaySender {
 
     init(to endpoint: Endpoint, in context: Context) throws(ZeroMQError) {
         let socket = try Socket.bestEffortPublisher(queue: Self.queue, in: context)
+        try socket.set(.metadata, to: CarrierDeclaration.relay.metadata)
         try socket.set(.xpublishNoDrop, to: 1)  // otherwise drops could not be counted
         try socket.setMaximumMessageSize(1024)  // only subscriptions come back
         try socket.set(.xpublishVerbose, to: 1)  // a relay behind this one repeats its subscription for each detector

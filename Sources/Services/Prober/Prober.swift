@@ -39,7 +39,7 @@ package final class Prober: Service {
         let queue = 1000 + 3 * (count + configuration.plan.discoveries.count * ProbeDiscovery.maxTargets)
         let sender = try HeartbeatSender(
             connect: configuration.connect, bind: source.map { [$0.endpoint] } ?? [], queue: Int32(clamping: queue),
-            in: source?.context)
+            as: .prober, in: source?.context)
         let stopping = try WakeUp()
         let progress = source?.progress ?? SourceProgress(at: MonotonicClock.now)
         plans = try Mailbox()

@@ -207,11 +207,11 @@ import Testing
             #expect(!RecordingReader.isRecording(file))
         }
         var bytes = SegmentStart(.specimen()).bytes
-        bytes[8] = 16
+        bytes[8] = 17
         let newer = try scratch.file(holding: bytes)
         #expect(
             throws: RecordingError(
-                path: newer, reason: "unsupported recording format 16: this program reads formats 3 to 15")
+                path: newer, reason: "unsupported recording format 17: this program reads formats 3 to 16")
         ) { try RecordingReader.parts([newer]) }
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()

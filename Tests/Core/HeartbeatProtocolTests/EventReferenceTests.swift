@@ -54,6 +54,7 @@ import Testing
         notice.incident?.runs = ["jobs/backup: it missed a run"]
         notice.reason = "new disk"
         notice.carrier = change.carrier
+        notice.carrierID = Carrier(keyName: nil, address: "10.0.0.5")
         notice.output = "a\nb"
         notice.incident?.outputs = ["a\nb"]
         let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(notice.incident)))
@@ -91,14 +92,17 @@ import Testing
             }
         }
         let holds: [HoldChange.Phase] = [.begins, .released, .expired, .omitted]
+        let ofCarriers = [true, false].map {
+            NoticeMessage(about: Carrier(agent: node), isSilent: $0, at: `An event as JSON`.place).code
+        }
         let codes =
             notices.map { NoticeMessage($0, at: `An event as JSON`.place).code } + Notice.Code.allCases.map(\.rawValue)
             + holds.map(\.rawValue) + IncidentChange.Step.allCases.map(\.code)
         let sections = [
             "Notices about a node", "Notices about groups", "Notices about incidents", "Notices about the detector",
-            "Holds", "Policy changes",
+            "Notices about carriers", "Holds", "Policy changes",
         ]
-        #expect(try names(in: sections) == Set(codes))
+        #expect(try names(in: sections) == Set(codes + ofCarriers))
     }
 
     @Test func `has all verdicts and limits`() throws {

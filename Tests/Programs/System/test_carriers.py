@@ -1,11 +1,15 @@
 """When what carries heartbeats fails, Phi names it and loses nothing. Nothing becomes unwatched in silence."""
 import contextlib
+import hashlib
 import json
 import signal
 import socket
+import struct
 import threading
 
 import pytest
+import zmq
+from etcd import Etcd
 from harness import Detector, Service, free_port, until
 from programs import answer
 
@@ -49,6 +53,39 @@ class Link:
         self.is_cut = False
 
 
+class Sender:
+    """One socket that sends for a node of each of three groups, until it is muted."""
+
+    def __init__(self, run, endpoint, declaration):
+        self.is_muted, self.has_ended = False, threading.Event()
+        context = run.enter_context(zmq.Context())
+        self.link = context.socket(zmq.PUB)
+        self.link.linger = 0
+        if declaration == "metadata":
+            self.link.setsockopt(95, b"X-Phi-Carrier:relay")
+        self.link.connect(endpoint)
+        self.sends_targets = declaration == "target"
+        thread = threading.Thread(target=self.send)
+        thread.start()
+        run.callback(thread.join)
+        run.callback(self.has_ended.set)
+
+    def send(self):
+        with self.link:
+            for sequence in range(1_000_000):
+                if self.has_ended.wait(0.5):
+                    return
+                for group in [] if self.is_muted else [b"api", b"cron", b"queue"]:
+                    self.link.send(self.frame(group, 2, sequence, b"{}"))
+                    if self.sends_targets:
+                        self.link.send(self.frame(group, 10, sequence, b'{"reason":"timed out","target":"tcp://app:80"}'))
+
+    @staticmethod
+    def frame(group, flags, sequence, labels):
+        head = struct.pack("<2s8sBBfIIq", b"PH", hashlib.sha256(group + b"/app").digest()[:8], 1, flags, 0.5, 1, sequence, 0)
+        return head + bytes([len(group)]) + group + b"\x03app" + struct.pack("<H", len(labels)) + labels
+
+
 def detector(run, *options, **keywords):
     (run.folder / "phi.yaml").write_text(SETTINGS)
     return Detector(run, "--config=phi.yaml", *options, **keywords)
@@ -70,6 +107,10 @@ def status(watcher):
     return json.loads(watcher.phi("status", "--all", "--json"))
 
 
+def silent_carriers(watcher):
+    return status(watcher)["service"].get("silent_carriers")
+
+
 def await_nodes(watcher, state, count):
     def has_them():
         return sum(node["levels"]["suspect"]["state"] == state for node in status(watcher)["nodes"]) == count
@@ -77,14 +118,14 @@ def await_nodes(watcher, state, count):
     until(f"{count} nodes to be {state}", has_them, watcher.program)
 
 
-def messages(run, step):
-    path = run.folder / "alerts"
+def messages(run, step, file="alerts"):
+    path = run.folder / file
     lines = path.read_text().splitlines(keepends=True) if path.exists() else []
     return [message for line in lines if line.endswith("\n") and (message := json.loads(line))["type"] == f"incident.{step}"]
 
 
-def await_message(run, step, text):
-    return until(f"{text} to be {step}", lambda: next((each for each in messages(run, step) if text in each["data"]["summary"]), None))
+def await_message(run, step, text, file="alerts"):
+    return until(f"{text} to be {step} in {file}", lambda: next((each for each in messages(run, step, file) if text in each["data"]["summary"]), None))
 
 
 @pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGSTOP])
@@ -106,6 +147,76 @@ def test_a_relay_that_fails_is_one_alert_with_its_address(run, ending):
     assert len(messages(run, "opened")) == 2
 
 
+@pytest.mark.parametrize("declaration", [None, "metadata", "target"])
+def test_only_a_sender_that_declares_itself_is_a_carrier(run, declaration):
+    watcher = detector(run, "--state=state", endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+    sender = Sender(run, watcher.endpoints["heartbeats"], declaration)
+    await_nodes(watcher, "trusted", 3)
+    sender.is_muted = True
+    await_nodes(watcher, "suspected", 3)
+    carriers = [{"kind": "relay-or-prober", "name": "at 127.0.0.1"}] if declaration else []
+    assert silent_carriers(watcher) == carriers
+    sender.is_muted = False
+    await_nodes(watcher, "trusted", 3)
+    until("the carrier to be heard", lambda: silent_carriers(watcher) == [], watcher.program)
+    events = map(json.loads, watcher.phi("history", "--json").splitlines())
+    notices = [(event["code"], event["carrier_id"]) for event in events if "carrier_id" in event]
+    assert notices == [(code, carrier) for carrier in carriers for code in ("carrier-silent", "carrier-heard")]
+
+
+def test_a_relay_stays_silent_across_a_restart_of_its_detector_until_a_job_is_heard_through_it(run):
+    watcher = detector(run, "--state=state", endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+    relay, endpoint = relay_to(run, watcher.endpoints["heartbeats"])
+    nodes = [run.start(*beat(run, f"{group}/node", "--every=500ms", "--to", endpoint)) for group in ("db", "gateway", "web")]
+    await_nodes(watcher, "trusted", 3)
+    relay.kill()
+    for node in nodes:
+        node.kill()
+    await_message(run, "opened", "The relay or prober at 127.0.0.1 is silent")
+    watcher.program.stop()
+    watcher.start()
+    assert until("a turn", lambda: silent_carriers(watcher), watcher.program)[0]["name"] == "at 127.0.0.1"
+    relay.start()
+    assert run.start(*beat(run, "jobs/backup", "--once", "--every=1h", "--to", endpoint)).wait() == 0
+    await_message(run, "opened", "3 nodes did not come back")
+    await_message(run, "closed", "relay or prober")
+    assert len(messages(run, "opened")) == 2
+
+
+def test_a_cluster_and_each_kind_of_late_subscriber_blame_a_relay_until_it_is_heard(run):
+    etcd = Etcd(run, 1)
+    (run.folder / "phi.yaml").write_text(SETTINGS)
+    watchers = [
+        Detector(run, "--config=phi.yaml", "--cluster=shop", etcd.option, f"--name={name}", f"--state={name}", name=name,
+                 endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+        for name in ("d1", "d2", "d3")]
+    endpoint = f"tcp://127.0.0.1:{free_port()}"
+    relay = Service(run, run.phi, "relay", "--from", endpoint, *[f"--to={each.endpoints['heartbeats']}" for each in watchers])
+    nodes = [run.start(*beat(run, f"{group}/node", "--every=500ms", "--to", endpoint)) for group in ("db", "gateway", "web")]
+    for watcher in watchers:
+        await_nodes(watcher, "trusted", 3)
+    until("the cluster's trust", lambda: etcd.count("/phi/shop/present/") == 3)
+    relay.kill()
+    until("the cluster's suspicions", lambda: etcd.count("/phi/shop/present/") == 0)
+    feeds = [f"--from={each.at['events']}" for each in watchers]
+    controls = [f"--control={each.at['control']}" for each in watchers]
+    options = {"etcd": ["--cluster=shop", etcd.option], "journal": ["--cluster=shop", feeds[0], controls[0]],
+               "detector": [feeds[0], controls[0]], "quorum": ["--quorum=2", *feeds, *controls]}
+    for source, words in options.items():
+        (run.folder / f"{source}.yaml").write_text(f"incidents: {{after: 6s}}\nnotify: [{{exec: 'cat >> {source}'}}]")
+        run.start(run.phi, "watch", f"--notify={source}.yaml", *words)
+    files = ["alerts", *options]
+    for file in files:
+        await_message(run, "opened", "The relay or prober at 127.0.0.1 is silent: 3 nodes", file)
+
+    nodes[0].kill()
+    relay.start()
+    for file in files:
+        await_message(run, "opened", "db/node is down", file)
+        await_message(run, "closed", "relay or prober", file)
+        assert len(messages(run, "opened", file)) == 2
+
+
 def test_new_nodes_behind_a_blamed_relay_get_their_own_page(run):
     watcher = detector(run, endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
     _, endpoint = relay_to(run, watcher.endpoints["heartbeats"])
@@ -122,8 +233,7 @@ def test_new_nodes_behind_a_blamed_relay_get_their_own_page(run):
     first = start_and_freeze("old")
     second = start_and_freeze("new")
     assert first["id"] != second["id"]
-    if "old/node-0" in second["nodes"]:
-        pytest.xfail("known loss: only an old node that returns clears a relay, so its next page counts the old nodes again")
+    assert "old/node-0" not in second["nodes"]
 
 
 def test_a_failure_arrives_although_the_link_of_its_relay_was_cut(run):

@@ -1,3 +1,5 @@
+import PhiAccrual
+
 /// Whose verdict an event is, in a cluster on etcd.
 public enum VerdictScope: String, Codable, Hashable, Sendable {
     /// That of one detector which cannot use etcd at present.
@@ -35,8 +37,16 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var differences: [String]?
     /// What else is wrong at any detector of the cluster, such as its clock; nil from a detector before version 0.6.
     public var problems: [String]?
+    /// The carriers that most detectors find silent; nil while the scope is `local`, and from a detector before version 0.9.
+    package var silentCarriers: [Carrier]?
 
     package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }
+
+    private enum CodingKeys: String, CodingKey {
+        case name, detector, scope, problem, detectors, shards, warning, id, nodes, members, sender, differences,
+            problems
+        case silentCarriers = "silent_carriers"
+    }
 }
 
 extension EventQuery {

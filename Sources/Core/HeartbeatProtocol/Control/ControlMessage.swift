@@ -1,3 +1,5 @@
+import PhiAccrual
+
 /// Why a request failed: a code for programs, a sentence for people.
 public struct ControlError: Codable, Hashable, Sendable, Error, CustomStringConvertible {
     /// The kind of failure.
@@ -318,6 +320,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var limits: [LimitStatus]?
     /// Groups in which a hold delays suspicions; `all` for all nodes.
     public var holds: [String]?
+    /// As in a beacon.
+    package var silentCarriers: [Carrier]?
     /// Numbers of groups and of nodes that have their own policies.
     public var overrides: Overrides?
     /// Nil unless the detector is that of an agent of `phi gossip`.
@@ -378,6 +382,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         stateStore = try object.decodeIfPresent(StateStoreStatus.self, forKey: .stateStore)
         limits = try object.decodeIfPresent([LimitStatus].self, forKey: .limits)
         holds = try object.decodeIfPresent([String].self, forKey: .holds)
+        silentCarriers = try? object.decodeIfPresent([Carrier].self, forKey: .silentCarriers)
         overrides = try object.decodeIfPresent(Overrides.self, forKey: .overrides)
         gossip = try object.decodeIfPresent(GossipStatus.self, forKey: .gossip)
         cluster = try object.decodeIfPresent(ClusterStatus.self, forKey: .cluster)
@@ -395,6 +400,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         case security, cluster, receivers
         case problems, advice
         case alertScope = "alert_scope"
+        case silentCarriers = "silent_carriers"
         case maintenance
         case openIncidents = "open_incidents"
         case stateStore = "state_store"

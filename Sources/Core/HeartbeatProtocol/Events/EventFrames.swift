@@ -88,6 +88,8 @@ package struct Beacon: Codable, Hashable, Sendable {
     package var loopSecondsAgo: Double?
     /// Groups whose suspicions are held during mass silence; `all` for those of all nodes.
     package var holds: [String]?
+    /// Nil before version 0.9, and until the loop has turned once.
+    package var silentCarriers: [Carrier]?
 
     package init(epoch: UInt64, sequence: UInt64, levels: [String: AtLevel]) {
         (self.epoch, self.sequence, self.levels) = (epoch, sequence, levels)
@@ -95,6 +97,7 @@ package struct Beacon: Codable, Hashable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case kind, epoch, sequence, levels, listening, holds
+        case silentCarriers = "silent_carriers"
         case loopSecondsAgo = "loop_seconds_ago"
     }
 }

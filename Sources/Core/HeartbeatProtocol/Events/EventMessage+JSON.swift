@@ -100,6 +100,8 @@ extension NoticeMessage: JSONObject {
         try fields.field("at", &place.at)
         try fields.field("by", &by)
         if carrier != nil || Fields.isReading { try fields.field("carrier", &carrier) }
+        // A later version may know more kinds of carrier, and its notice must stay readable.
+        if carrierID != nil || Fields.isReading { try? fields.field("carrier_id", &carrierID) }
         try fields.field("code", &code)
         try fields.field("epoch", &place.epoch)
         try fields.field("explanation", &explanation)
@@ -120,6 +122,16 @@ extension NoticeMessage: JSONObject {
     }
 }
 
+extension Carrier: JSONObject {
+    init() { self.init(.relayOrProber, name: "") }
+
+    mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        try fields.field("kind", &kind)
+        try fields.field("name", &name)
+    }
+}
+
+extension Carrier.Kind: JSONScalar {}
 extension Verdict: JSONScalar {}
 extension VerdictScope: JSONScalar {}
 extension NoticeMessage.Kind: JSONScalar {}

@@ -59,6 +59,9 @@ public enum EventMessage: Hashable, Sendable {
         case .hold(let hold):
             let topic = FeedTopic(level: nil, group: hold.group, node: nil)
             self = .notice(NoticeMessage(hold, at: place(topic, hold.at)))
+        case .carrier(let change):
+            let topic = FeedTopic(level: nil, group: nil, node: nil)
+            self = .notice(NoticeMessage(change, at: place(topic, change.at)))
         }
     }
 

@@ -43,6 +43,10 @@ package enum NoticeMeaning: Hashable, Sendable {
     case probesUnstable(seconds: Double)
     case probesSteady
 
+    // About a relay, a prober, or a gossip agent.
+    case carrierSilent
+    case carrierHeard
+
     // About the detector.
     case hold(HoldChange.Phase)
     /// The time is nil if no earlier run is known.
@@ -91,6 +95,8 @@ extension NoticeMeaning {
         case "probe-failed": self = .probeFailed
         case "probes-unstable": self = .probesUnstable(seconds: seconds)
         case "probes-steady": self = .probesSteady
+        case "carrier-silent": self = .carrierSilent
+        case "carrier-heard": self = .carrierHeard
         case "detector-started": self = .detectorStarted(awaySeconds: numbers["away_seconds"])
         case "detector-stopped": self = .detectorStopped
         case "detector-paused": self = .detectorPaused(seconds: seconds, count: whole("count"))
@@ -136,6 +142,8 @@ extension NoticeMeaning {
         case .probeFailed: ("probe-failed", [:])
         case .probesUnstable(let seconds): ("probes-unstable", ["seconds": seconds])
         case .probesSteady: ("probes-steady", [:])
+        case .carrierSilent: ("carrier-silent", [:])
+        case .carrierHeard: ("carrier-heard", [:])
         case .hold(let phase): (phase.rawValue, [:])
         case .detectorStarted(let seconds): ("detector-started", ["away_seconds": seconds])
         case .detectorStopped: ("detector-stopped", [:])
@@ -163,6 +171,8 @@ extension NoticeMeaning {
         default: false
         }
     }
+
+    package var isAboutCarrier: Bool { self == .carrierSilent || self == .carrierHeard }
 
     /// Whether it has the node's present life and labels, which its last transition may lack.
     package var isAboutPresentLife: Bool {

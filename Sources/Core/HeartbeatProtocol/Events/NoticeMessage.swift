@@ -21,8 +21,10 @@ public struct NoticeMessage: Hashable, Sendable {
     public var key: String?
     /// Of a mass silence: the name of the group, or `all`.
     public var scope: String?
-    /// Of a hold: the relay or prober that has fallen silent, if only its nodes are held.
+    /// Of `carrier-silent` and `carrier-heard`, and of a hold of only its nodes: the relay, prober, or gossip agent, in words.
     public var carrier: String?
+    /// Of `carrier-silent` and `carrier-heard`: the same carrier, as beacons list it.
+    package var carrierID: Carrier?
     /// Of `limit-reached`: the configuration key.
     public var limit: String?
     /// The key that acted or was refused: the comment of its line in a role file, and its fingerprint.
@@ -95,5 +97,22 @@ extension NoticeMessage {
         if hold.closed > 0 { numbers["closed"] = Double(hold.closed) }
         if hold.restarted > 0 { numbers["restarted"] = Double(hold.restarted) }
         explanation = Explanation.of(hold)
+    }
+
+    package init(_ change: CarrierChange, at place: EventPosition) {
+        self.init(about: change.carrier, isSilent: change.isSilent, at: place)
+        numbers = [
+            "nodes": Double(change.nodes), "silence_seconds": (change.at - change.lastHeard).nanoseconds.seconds,
+        ]
+    }
+
+    package init(about carrier: Carrier, isSilent: Bool, at place: EventPosition) {
+        self.init(isSilent ? .carrierSilent : .carrierHeard, about: nil, at: place)
+        self.carrier = carrier.description
+        carrierID = carrier
+        explanation =
+            isSilent
+            ? "The \(carrier) is silent: nothing arrives through it."
+            : "The \(carrier) is no longer silent. Nodes that stay silent are down for reasons of their own."
     }
 }

@@ -1,7 +1,7 @@
 import PhiAccrual
 
-/// Sets of nodes that can fail together, with their counts: the fleet, each group, each label value, and each carrier that
-/// has fallen silent.
+/// Sets of nodes that can fail together, with their counts: the fleet, each group, each label value, and each carrier
+/// that the detector finds silent.
 struct Domains: Sendable {
     typealias ID = Int32
     static let fleet: ID = 0
@@ -145,7 +145,8 @@ extension Domains.Key {
         case .fleet: ""
         case .group(let name): " of group \(name)"
         case .label: " with \(subject)"
-        case .carrier(let carrier): carrier.isAgent ? " that the \(carrier) watches" : " behind the \(carrier)"
+        case .carrier(let carrier):
+            carrier.kind == .gossipAgent ? " that the \(carrier) watches" : " behind the \(carrier)"
         }
     }
 
@@ -160,8 +161,8 @@ extension Domains.Key {
 
     var carrier: Carrier? { if case .carrier(let carrier) = self { carrier } else { nil } }
 
-    /// How many of its nodes must be down for an incident.
-    var minNodes: Int { carrier == nil ? DomainSearch.minNodes : Carrier.minWitnesses }
+    /// How many of its nodes must be down for an incident. A carrier needs no such proof, because the detector has found it silent.
+    var minNodes: Int { carrier == nil ? DomainSearch.minNodes : 1 }
 
     /// How a sentence names it.
     var name: String { if case .group(let name) = self { "group \(name)" } else { subject } }

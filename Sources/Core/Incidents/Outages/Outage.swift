@@ -85,9 +85,27 @@ struct Outage: Sendable {
         switch cause {
         case .node: return root(in: fleet) != nil
         case .rest: return true
-        case .domain(.carrier): return domain(in: fleet) != nil && (isPartial || hasMostOfDomain(in: fleet))
+        case .domain(.carrier): return domain(in: fleet) != nil || awaitsSteadiness(in: fleet)
         case .domain: return isPartial && !members.isEmpty || hasMostOfDomain(in: fleet)
         }
+    }
+
+    /// Whether most members are heard again, and stay only because they flap.
+    private func awaitsSteadiness(in fleet: Fleet) -> Bool {
+        2 * members.count { fleet[$0].isAwaitingSteadiness } > members.count
+    }
+
+    /// The members that only wait for their return after a repair, and that its domain would not explain if it failed again.
+    func formerMembersOfDomain(in fleet: Fleet) -> [Fleet.Slot] {
+        guard hasLostCause, let id = domain(in: fleet) else { return [] }
+        return members.sorted().filter { slot in
+            fleet[slot].isSuspected && !fleet[slot].domains.contains(id) && fleet[slot].parent == nil
+        }
+    }
+
+    /// How long a member may stay silent after the repair.
+    func timeToReturn(of node: Fleet.Node, _ settings: IncidentSettings) -> Duration {
+        settings.timeToReturn + .nanoseconds(awaitsReturn(of: node) ? node.timeout : 0)
     }
 
     func hasMostOfDomain(in fleet: Fleet) -> Bool {
@@ -136,4 +154,9 @@ extension Outage.Cause {
         }
         guard self.subject == subject else { return nil }
     }
+}
+
+extension IncidentSettings {
+    /// How long a node may stay silent after the repair of its cause, beside its own timeout.
+    var timeToReturn: Duration { max(after, IncidentTiming.grace) }
 }

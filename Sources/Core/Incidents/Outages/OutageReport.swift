@@ -73,7 +73,7 @@ struct OutageReport {
             let domain = fleet.domains[id]
             let remark = outage.wasRepaired ? "" : DomainFit(of: core, in: id, fleet).remark
             if let carrier = key.carrier, !isFlapping {
-                return Self.summary(of: carrier, cuttingOff: Int(domain.down)) + (carrier.isAgent ? "" : remark)
+                return Self.summary(of: carrier, cuttingOff: Int(domain.down), remark: remark)
             }
             let share = "\(domain.down) of \(counted(domain.watched, "node"))\(key.phrase)"
             return "\(share) \(isOrAre(Int(domain.down))) \(state)\(remark)"
@@ -83,11 +83,12 @@ struct OutageReport {
         }
     }
 
-    private static func summary(of carrier: Carrier, cuttingOff count: Int) -> String {
-        guard carrier.isAgent else {
-            return "The \(carrier) is silent: \(counted(count, "node")) behind it \(isOrAre(count)) down or cut off"
+    private static func summary(of carrier: Carrier, cuttingOff count: Int, remark: String) -> String {
+        let nodes = counted(count, "node")
+        return switch carrier.kind {
+        case .relayOrProber: "The \(carrier) is silent: \(nodes) behind it \(isOrAre(count)) down or cut off\(remark)"
+        case .gossipAgent: "The \(carrier) hears no other agent: it is probably cut off, and cannot judge \(nodes)"
         }
-        return "The \(carrier) hears no other agent: it is probably cut off, and cannot judge \(counted(count, "node"))"
     }
 
     private static func explanation(of cause: Evidence.Cause?) -> String {

@@ -61,6 +61,27 @@ struct OutageTable: Sendable {
         return moved
     }
 
+    /// The domains that have an outage and are still mostly down.
+    func failingDomains(in fleet: Fleet, includingRepaired: Bool) -> [Domains.ID: Cause] {
+        var failing: [Domains.ID: Cause] = [:]
+        for outage in outages.values where includingRepaired || !outage.wasRepaired {
+            if let id = outage.domain(in: fleet), outage.hasCause(in: fleet) { failing[id] = outage.cause }
+        }
+        return failing
+    }
+
+    /// The open outage that explains a node: that of its parent, of its carrier, or of its smallest failing domain.
+    func explanation(of slot: Slot, among failing: [Domains.ID: Cause], in fleet: Fleet) -> Cause? {
+        if let parent = fleet.downParent(of: slot), let cause = causes[parent] { return cause }
+        guard !failing.isEmpty else { return nil }
+        let domains = fleet[slot].domains.filter { id in
+            failing[id].flatMap { outages[$0] }?.explains(slot, in: fleet) == true
+        }
+        let carrier = domains.first { fleet.domains[$0].key.carrier != nil }
+        let smallest = domains.min { fleet.domains[$0].watched < fleet.domains[$1].watched }
+        return (carrier ?? smallest).flatMap { failing[$0] }
+    }
+
     private func isInDomainOutage(_ slot: Slot) -> Bool { if case .domain? = causes[slot] { true } else { false } }
 
     /// The members of those outages of domains that lie wholly within a wider cause. The wider cause replaces them.

@@ -96,8 +96,10 @@ struct Outages: Sendable {
     /// Lets a node join an open outage that explains it, without waiting. A node that flaps might never be down for long enough.
     mutating func joinOpenOutage(_ slot: Slot, in fleet: Fleet, at now: Instant) {
         guard !fleet.isWaiting(slot, at: now) else { return }
-        let failing = failingDomains(in: fleet, includingRepaired: false)
-        if let cause = explanation(of: slot, among: failing, in: fleet) { add([slot], to: cause, in: fleet, at: now) }
+        let failing = table.failingDomains(in: fleet, includingRepaired: false)
+        if let cause = table.explanation(of: slot, among: failing, in: fleet) {
+            add([slot], to: cause, in: fleet, at: now)
+        }
     }
 
     /// Gives a suspected node that has no outage yet at least this time since its suspicion.
@@ -215,10 +217,10 @@ struct Outages: Sendable {
         guard !dueNodes.isEmpty else { return }
         recent = recent.filter { !contains($0.key) || now < $0.value.due + $0.value.together }
         if recent.count > 256 { nextSearch = now + .microseconds(20 * recent.count) }
-        let failing = failingDomains(in: fleet, includingRepaired: false)
+        let failing = table.failingDomains(in: fleet, includingRepaired: false)
         var waiting: [Slot] = []
         for slot in dueNodes where !contains(slot) {
-            if let cause = explanation(of: slot, among: failing, in: fleet) {
+            if let cause = table.explanation(of: slot, among: failing, in: fleet) {
                 add([slot], to: cause, in: fleet, at: now)
             } else if !excuseSilence(of: slot, in: fleet, at: now) {
                 waiting.append(slot)
@@ -249,7 +251,7 @@ struct Outages: Sendable {
         let ofParent = fleet.parent(of: slot).flatMap { fleet[$0].repairedAt }
         let repairs = fleet[slot].domains.map { fleet.domains[$0].repairedAt } + [ofParent]
         guard let repair = repairs.compactMap(\.self).max(), repair > expectedAt else { return false }
-        let due = repair + timeToReturn(of: fleet[slot], from: nil)
+        let due = repair + settings.timeToReturn + .nanoseconds(fleet[slot].timeout)
         if due > now { setDue(slot, due) }
         return due > now
     }
@@ -267,7 +269,7 @@ struct Outages: Sendable {
         let candidates = recent.keys.filter { slot in
             let isEarlierFailure = contains(slot) && fleet.hasOutlived(newest, fleet.lastFailure(of: slot))
             return !isEarlierFailure && fleet.downParent(of: slot) == nil
-                && explanation(of: slot, among: failing, in: fleet) == nil
+                && table.explanation(of: slot, among: failing, in: fleet) == nil
         }
         var postponed: Set<Slot> = []
         for match in DomainSearch.matches(among: candidates.sorted(), wave: wave, in: fleet, at: now) {
@@ -299,6 +301,7 @@ struct Outages: Sendable {
         let cause = Cause.domain(fleet.domains[match.domain].key)
         let nodes = match.nodes.filter { !fleet.isWaiting($0, at: now) }
         guard !nodes.isEmpty else { return }
+        regroup(table.outages[cause]?.formerMembersOfDomain(in: fleet) ?? [], of: cause, in: fleet, at: now)
         open(cause, with: nodes, in: fleet, at: now)
         guard table.outages[cause]?.isPartial == false else { return }
         let others = table.outages.keys.filter { $0 != cause }
@@ -308,9 +311,9 @@ struct Outages: Sendable {
 
     /// Gives each of these nodes an outage that explains it, or else its own.
     private mutating func place(_ roots: [Slot], in fleet: Fleet, at now: Instant) {
-        let failing = failingDomains(in: fleet, includingRepaired: true)
+        let failing = table.failingDomains(in: fleet, includingRepaired: true)
         for root in roots where !contains(root) {
-            if let cause = explanation(of: root, among: failing, in: fleet) {
+            if let cause = table.explanation(of: root, among: failing, in: fleet) {
                 add([root], to: cause, in: fleet, at: now)
             } else {
                 open(.node(fleet[root].identity), with: [root], in: fleet, at: now)
@@ -333,27 +336,6 @@ struct Outages: Sendable {
         }
     }
 
-    /// The domains that have an outage and are still mostly down.
-    private func failingDomains(in fleet: Fleet, includingRepaired: Bool) -> [Domains.ID: Cause] {
-        var failing: [Domains.ID: Cause] = [:]
-        for outage in table.outages.values where includingRepaired || !outage.wasRepaired {
-            if let id = outage.domain(in: fleet), outage.hasCause(in: fleet) { failing[id] = outage.cause }
-        }
-        return failing
-    }
-
-    /// The open outage that explains a node: that of its parent, of its carrier, or of its smallest failing domain.
-    private func explanation(of slot: Slot, among failing: [Domains.ID: Cause], in fleet: Fleet) -> Cause? {
-        if let parent = fleet.downParent(of: slot), let cause = table.causes[parent] { return cause }
-        guard !failing.isEmpty else { return nil }
-        let domains = fleet[slot].domains.filter { id in
-            failing[id].flatMap { table.outages[$0] }?.explains(slot, in: fleet) == true
-        }
-        let carrier = domains.first { fleet.domains[$0].key.carrier != nil }
-        let smallest = domains.min { fleet.domains[$0].watched < fleet.domains[$1].watched }
-        return (carrier ?? smallest).flatMap { failing[$0] }
-    }
-
     /// For each node, its last ancestor that is down and has no outage. Each node is passed once, so cycles end.
     private func roots(of nodes: [Slot], in fleet: Fleet) -> [(root: Slot, due: Instant)] {
         var passed: Set<Slot> = []
@@ -372,16 +354,10 @@ struct Outages: Sendable {
 
     // MARK: After a repair
 
-    /// How long a node may stay silent after the repair of its cause.
-    private func timeToReturn(of node: Fleet.Node, from outage: Outage?) -> Duration {
-        let isAwaited = outage?.awaitsReturn(of: node) ?? true
-        return max(settings.after, IncidentTiming.grace) + .nanoseconds(isAwaited ? node.timeout : 0)
-    }
-
     private mutating func scheduleRelease(of cause: Cause, in fleet: Fleet, at now: Instant) {
         repairTimers[cause] = nil
         guard let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
-        let times = outage.members.map { timeToReturn(of: fleet[$0], from: outage) }
+        let times = outage.members.map { outage.timeToReturn(of: fleet[$0], settings) }
         guard let shortest = times.min() else { return }
         table.noteLossOfCause(cause, at: now)
         // Nodes with similar timeouts wait for each other, so that they can share their next incident.
@@ -394,14 +370,19 @@ struct Outages: Sendable {
         // A member may have come back since the timer was set. The next finding sets it again.
         let isUpToDate = table.changed.insert(cause).inserted && !table.improved.contains(cause)
         guard isUpToDate, let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
-        var stragglers = outage.members.filter {
-            outage.lastProgress + timeToReturn(of: fleet[$0], from: outage) <= now
-        }.sorted()
-        let released = stragglers
+        let stragglers = outage.members.filter {
+            outage.lastProgress + outage.timeToReturn(of: fleet[$0], settings) <= now
+        }
+        regroup(stragglers.sorted(), of: cause, in: fleet, at: now)
+    }
+
+    private mutating func regroup(_ released: [Slot], of cause: Cause, in fleet: Fleet, at now: Instant) {
+        guard !released.isEmpty else { return }
+        var stragglers = released
         for slot in stragglers { table.remove(slot, .merged, in: fleet, at: now) }
-        let failing = failingDomains(in: fleet, includingRepaired: true)
+        let failing = table.failingDomains(in: fleet, includingRepaired: true)
         let orphans = stragglers.filter {
-            fleet.downParent(of: $0) == nil && explanation(of: $0, among: failing, in: fleet) == nil
+            fleet.downParent(of: $0) == nil && table.explanation(of: $0, among: failing, in: fleet) == nil
         }
         for match in DomainSearch.matches(among: orphans, in: fleet, at: now) where match.isConclusive {
             open(match, in: fleet, at: now)

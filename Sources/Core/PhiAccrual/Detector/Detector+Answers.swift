@@ -21,7 +21,9 @@ extension Detector {
 
     /// Groups whose suspicions are held at present; nil stands for all nodes.
     package var heldGroups: [String?] { holds.isEmpty ? [] : holds.heldGroups(in: nodes) }
-    /// Whether a carrier has failed without closing its connection. Report the very next thing that it carries.
+    /// The carriers that are silent, in order.
+    package var silentCarriers: [Carrier] { nodes.carriers.silent }
+    /// Whether a carrier is silent without having closed its connection. Report the very next thing that it carries.
     package var hasStalledCarriers: Bool { nodes.carriers.hasStalledCarriers }
     package func hasCarrier(_ key: NodeKey) -> Bool { nodes.hasCarrier(key) }
 

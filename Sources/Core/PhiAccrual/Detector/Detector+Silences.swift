@@ -9,7 +9,7 @@ extension Detector {
         if due >= clocks.endOfRetention(slot, in: nodes, at: due) {
             return forget(slot, at: due, ownLate: ownLate, cause: .retention, into: &events)
         }
-        CarrierKeeper.examineCarrier(of: slot, in: &nodes, clocks: clocks, at: due)
+        CarrierKeeper.examineCarrier(of: slot, in: &nodes, clocks: clocks, at: due, into: &events)
         if nodes.rules(slot).hold != nil || !holds.isEmpty,
             let end = holds.delay(of: slot, in: fleet, at: due, into: &events)
         {

@@ -24,6 +24,8 @@ struct Countdown: Hashable, Sendable {
     var carrier: Carrier?
     /// For how long that carrier had been down, in nanoseconds. For a job, the downtime of the detector has begun that much earlier.
     var outageOfCarrier: Int64 = 0
+    /// How long ago that carrier was found silent; nil unless it is silent.
+    var ageOfCarrierSilence: Duration?
 
     /// The allowance that `used` refers to. It leaves out a granted time, which the next run does not know.
     static func allowance(_ slot: Int, _ level: Int, in nodes: NodeTable, after silence: Silence)
@@ -68,7 +70,10 @@ extension Inspector {
         countdown.wallTime = nodes.wallTimeOfJob(slot, at: now)
         if let entry = nodes.carriers.entry(of: slot), !entry.isBypassed(by: node) {
             countdown.carrier = entry.carrier
-            if entry.isDown { countdown.outageOfCarrier = max(0, (now - entry.lastHeard).nanoseconds) }
+            if entry.isDown, nodes.carriesHeartbeats(entry) {
+                countdown.outageOfCarrier = max(0, (now - entry.lastHeard).nanoseconds)
+            }
+            countdown.ageOfCarrierSilence = entry.foundSilentAt.map { max(.zero, now - $0) }
         }
         return countdown
     }
@@ -90,6 +95,7 @@ extension Countdown: BinaryCodable {
         writer.write(carrier) { writer, carrier in
             writer.write(carrier)
             writer.write(outageOfCarrier)
+            writer.write(ageOfCarrierSilence?.nanoseconds)
         }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -107,5 +113,11 @@ extension Countdown: BinaryCodable {
         guard reader.layout >= StateLayout.carriers, try reader.bool() else { return }
         carrier = try Carrier(from: &reader)
         outageOfCarrier = try reader.integer(in: 0...(.max))
+        if reader.layout >= StateLayout.silentCarriers {
+            ageOfCarrierSilence = try reader.optionalDuration()
+        } else if outageOfCarrier > 0, wasHeld {
+            // The earlier layout shows a silent carrier only by the hold that it has caused.
+            ageOfCarrierSilence = .nanoseconds(outageOfCarrier)
+        }
     }
 }

@@ -58,6 +58,7 @@ extension Inspector {
         hasher.combine(isAwaited ? node.lastArrival : nil)
         hasher.combine(nodes.job(slot))
         hasher.combine(node.announcedInterval)
+        if let entry = nodes.carriers.entry(of: slot), entry.isSilent { hasher.combine(entry.carrier) }
         if node.isPaused {
             hasher.combine(nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
         }

@@ -58,7 +58,10 @@ struct Restoration {
         if let saved = stored?.node, let countdown = stored?.countdown {
             nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
-            if let carrier = countdown.carrier { nodes.carriers.restore(slot, with: carrier, at: now) }
+            if let carrier = countdown.carrier {
+                let foundSilentAt = countdown.ageOfCarrierSilence.map { now - $0 }
+                nodes.carriers.restore(slot, with: carrier, foundSilentAt: foundSilentAt, at: now)
+            }
             let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
             let lastRun = jobs.resume(

@@ -35,9 +35,11 @@ package enum StateLayout {
     static let oneHistogram: UInt32 = 13
     /// Version 14: a stall has no rhythm.
     static let repetitions: UInt32 = 14
-    /// Version 15: the carriers of nodes, and their holds.
+    /// Version 15, of program version 0.8.0: the carriers of nodes, and their holds.
     static let carriers: UInt32 = 15
-    package static let current = carriers
+    /// Version 16: a node knows whether its carrier is silent, and a carrier knows what it has declared.
+    static let silentCarriers: UInt32 = 16
+    package static let current = silentCarriers
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -22,7 +22,9 @@ package struct ClusterEvent: Sendable {
     ///
     /// - Parameter withAmendments: Whether the subscriber wants the notices that amend verdicts, too.
     func isState(withAmendments: Bool) -> Bool {
-        guard case .transition(let transition) = message else { return withAmendments && message.amendsVerdicts }
+        guard case .transition(let transition) = message else {
+            return withAmendments && (message.amendsVerdicts || message.meaning == .carrierSilent)
+        }
         return transition.to != .forgotten
     }
 
@@ -81,7 +83,10 @@ extension [ClusterEvent] {
         var later: [NodeIdentity: [PresentLife]] = [:]
         var state: [ClusterEvent] = []
         for var event in reversed() {
-            guard let node = event.message.node else { continue }
+            guard let node = event.message.node else {
+                if event.isState(withAmendments: withAmendments) { state.append(event) }
+                continue
+            }
             let isOutdated = event.message.meaning == .relabelled && later[node] != nil
             for life in (later[node] ?? []).reversed() { event.message = life.updating(event.message) }
             if let life = PresentLife(event.message) { later[node, default: []].append(life) }
@@ -131,6 +136,18 @@ struct EventWriter {
         let place = nextPlace()
         let event = ClusterEvent(message: .notice(NoticeMessage(notice, at: place)))
         return .put(keys.nodeNotice(revision + Int64(place.sequence)), event.json)
+    }
+
+    mutating func put(silenceOf carrier: Carrier, in keys: ClusterKeys) -> Transaction.Operation {
+        let notice = NoticeMessage(about: carrier, isSilent: true, at: nextPlace())
+        return .put(keys.silenceNotice(carrier), ClusterEvent(message: .notice(notice)).json)
+    }
+
+    /// - Parameter revision: As for the notice about a node.
+    mutating func put(returnOf carrier: Carrier, after revision: Int64, in keys: ClusterKeys) -> Transaction.Operation {
+        let notice = NoticeMessage(about: carrier, isSilent: false, at: nextPlace())
+        return .put(
+            keys.nodeNotice(revision + Int64(notice.place.sequence)), ClusterEvent(message: .notice(notice)).json)
     }
 
     mutating func hold(_ scope: GroupName, begins: Bool, holding: Int, of detectors: Int) -> [UInt8] {

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
+import PhiDurableFiles
 
 /// The keys of one cluster in etcd. All values are JSON. `docs/reference/cluster.md` describes the keys on which programs may rely.
 struct ClusterKeys: Sendable {
@@ -9,7 +10,7 @@ struct ClusterKeys: Sendable {
         case member(String), stop(String), report(String), olderPings(String), runs(NodeIdentity), record(
             SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
-        case claim(GroupName, job: JobName), candidate(id: String, GroupName)
+        case claim(GroupName, job: JobName), candidate(id: String, GroupName), silentCarrier
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
     let prefix: String
@@ -39,6 +40,8 @@ struct ClusterKeys: Sendable {
     func detector(_ name: String) -> String { detectors.start + name }
     /// Holds the event `begins` of a hold that most detectors have. It is deleted when no detector has that hold.
     func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
+    /// Holds a `Carrier` for as long as most detectors find it silent.
+    func silent(_ carrier: Carrier) -> String { "\(prefix)carriers/\(Self.name(of: carrier))" }
     var leaders: KeyRange { .below(prefix + "leader/") }
     func leader(_ group: GroupName) -> String { "\(prefix)leader/\(group)" }
     /// Describes the process that has last claimed a job, and says whether it has ended cleanly. It is deleted when no node of the
@@ -79,6 +82,12 @@ struct ClusterKeys: Sendable {
     var history: String { "\(feed.start)-/history" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 
+    /// Holds the notice `carrier-silent`, and is deleted with the key `silent`. The notice `carrier-heard` goes among the `nodeNotices`.
+    func silenceNotice(_ carrier: Carrier) -> String { "\(feed.start)-/carrier/\(Self.name(of: carrier))" }
+
+    /// The description of a carrier may have a slash.
+    private static func name(of carrier: Carrier) -> String { fingerprint([carrier.description]) }
+
     /// Nil for a key that this version does not know.
     func meaning(of key: String) -> Meaning? {
         let parts = key.utf8.dropFirst(prefix.utf8.count).split(separator: UInt8(ascii: "/")).map {
@@ -93,6 +102,7 @@ struct ClusterKeys: Sendable {
         case ("leader", 2): .leader(GroupName(parts[1]))
         case ("claims", 2): .claim(GroupName(parts[1]), job: .unnamed)
         case ("claims", 3): .claim(GroupName(parts[1]), job: JobName(parts[2]))
+        case ("carriers", 2): .silentCarrier
         case ("candidates", 3): .candidate(id: parts[2], GroupName(parts[1]))
         case ("nodes", 3): node.map(Meaning.node)
         case ("opinions", 4): node.map { .opinion($0, detector: parts[3]) }

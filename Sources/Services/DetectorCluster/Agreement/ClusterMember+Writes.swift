@@ -25,6 +25,7 @@ extension ClusterMember {
         var events = EventWriter(epoch: definition.epoch, at: civil)
         // Apart, so that no node is elected in the revision that ends its presence.
         var parts = holds(&events, limit: limit)
+        if parts.isEmpty { parts = view.writesOfCarriers(&events, limit: limit) }
         if parts.isEmpty { parts = elections(definition, limit: limit, at: now) }
         if parts.isEmpty { parts = nodeWrites(definition, &events, limit: limit, at: now) }
         var conditions: [Transaction.Condition] = []

@@ -216,7 +216,7 @@ struct ClusterMember: Sendable {
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
             case .definition, .formerLife, .hold, .record, .member, .stop, .sender, .alerts, .report, .olderPings,
-                .runs:
+                .runs, .silentCarrier:
                 break
             }
         }

@@ -85,9 +85,12 @@ struct MemberReport: Codable, Hashable, Sendable {
     var warning: String?
     /// What keeps the detector from doing all its work, such as a full disk. Nil before release 0.7.0.
     var troubles: [String]?
+    /// Nil before release 0.9.0, and until the detector loop has turned once.
+    var silentCarriers: [Carrier]?
 
     private enum CodingKeys: String, CodingKey {
         case clock, problems, warning, troubles
+        case silentCarriers = "silent_carriers"
         case hasReceivers = "has_receivers"
     }
 }

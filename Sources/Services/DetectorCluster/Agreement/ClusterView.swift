@@ -24,6 +24,8 @@ struct ClusterView: Sendable {
     private(set) var detectors: [String: Stored<Registration>] = [:]
     /// The revision at which each hold began.
     private(set) var holds: [GroupName: Int64] = [:]
+    /// By their keys.
+    private(set) var silentCarriers: [String: Stored<Carrier>] = [:]
     private(set) var nodes: [NodeIdentity: Node] = [:]
     private(set) var groups: [GroupName: Group] = [:]
     /// By their ids.
@@ -121,6 +123,7 @@ struct ClusterView: Sendable {
         case .formerLife: formerLife = Stored(version)
         case .detector(let name): detectors[name] = exists ? Stored(version) : nil
         case .hold(let scope): holds[scope] = exists ? version.revision : nil
+        case .silentCarrier: silentCarriers[version.key] = exists ? Stored(version) : nil
         case .node(let node): change(node) { $0.record = Stored(version) }
         case .opinion(let node, let name):
             var opinion = Stored<Opinion>(version)

@@ -15,7 +15,7 @@ struct ClusterIncidents: Sendable {
     private var labels: [NodeIdentity: [String: String]] = [:]
     /// How nodes have left or were forgotten while the detector did not run. Its restored incidents may still have them.
     private var departures: [NodeIdentity: EventMessage] = [:]
-    /// The groups whose leader had not claimed its term at the last look.
+    /// The groups that had an idle job at the last look.
     private var unclaimed: Set<GroupName> = []
 
     init(level: String?) { self.level = level }
@@ -80,8 +80,19 @@ struct ClusterIncidents: Sendable {
         }
     }
 
-    /// The warnings about leaders that may run no job, and the ends of earlier ones.
-    mutating func warnings(ofLeadersIn view: ClusterView) -> [IncidentTracker.Input] {
+    /// What the tracker must know of the leaders' jobs and of the carriers.
+    ///
+    /// - Parameters:
+    ///   - view: Nil while the detector takes no part in its cluster.
+    ///   - ownCarriers: Those that this detector finds silent, if it judges alone.
+    mutating func state(in view: ClusterView?, ownCarriers: [Carrier]?) -> [IncidentTracker.Input] {
+        var inputs = view.map { warnings(ofLeadersIn: $0) } ?? []
+        if let carriers = ownCarriers ?? view?.agreedSilentCarriers { inputs.append(.silentCarriers(carriers)) }
+        return inputs
+    }
+
+    /// The warnings about jobs that their leaders may not run, and the ends of earlier ones.
+    private mutating func warnings(ofLeadersIn view: ClusterView) -> [IncidentTracker.Input] {
         let sentences = IdleJobs.warnings(in: view)
         return exchange(&unclaimed, with: Set(sentences.keys)).union(sentences.keys).sorted().map {
             .blindness(.unclaimedLead(group: $0.description), sentences[$0])

@@ -297,7 +297,9 @@ struct ClusterPart: Sendable {
         }
         effects.incidents += ClusterIncidents.blindness(alone: member, status, standing, at: now)
         effects.incidents += ClusterIncidents.blindness(ofCluster: member, status, etcdHealth, time: time)
-        if participation.takesPart { effects.incidents += incidents.warnings(ofLeadersIn: member.view) }
+        let view = participation.takesPart ? member.view : nil
+        participation.status.silentCarriers = view?.agreedSilentCarriers
+        effects.incidents += incidents.state(in: view, ownCarriers: isAlone ? condition.silentCarriers : nil)
         noteProblems()
     }
 
@@ -398,7 +400,7 @@ struct ClusterPart: Sendable {
         let report = MemberReport(
             clock: clock.reading(after: member.view.revision, at: now), hasReceivers: !condition.receivers.isEmpty,
             problems: ownProblems + sender.problems(of: member.name), warning: sender.warning(of: member),
-            troubles: condition.troubles)
+            troubles: condition.troubles, silentCarriers: condition.silentCarriers)
         var stored = member.view.reports[member.name]
         stored?.clock = report.clock
         return clock.owesReading || stored != report ? report : nil

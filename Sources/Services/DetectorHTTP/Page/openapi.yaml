@@ -647,6 +647,12 @@ components:
     State: {enum: [left, paused, suspected, held, learning, new, trusted]}
     Verdict: {enum: [new, learning, trusted, suspected, left, forgotten]}
     Kind: {enum: [transition, notice, hold, tune]}
+    Carrier:
+      type: object
+      required: [kind, name]
+      properties:
+        kind: {enum: [relay-or-prober, gossip-agent]}
+        name: {type: string, examples: [relay-eu at 10.0.0.5]}
     Target:
       type: object
       description: Either `node`, or a selection by the other fields
@@ -668,6 +674,7 @@ components:
         heartbeats: {$ref: "#/components/schemas/Counts"}
         malformed: {$ref: "#/components/schemas/Counts"}
         holds: {$ref: "#/components/schemas/Texts"}
+        silent_carriers: {type: array, items: {$ref: "#/components/schemas/Carrier"}}
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
         open_incidents: {type: integer}

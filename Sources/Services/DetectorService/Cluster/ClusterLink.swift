@@ -40,6 +40,7 @@ package final class ClusterLink: Sendable {
         var condition = Condition()
         condition.listening = turn.listening
         condition.heldGroups = turn.heldGroups
+        condition.silentCarriers = turn.silentCarriers
         condition.settings = settings.withLock { $0 }
         condition.receivers = receivers.withLock { $0 }
         condition.troubles = troubles.withLock { $0 }

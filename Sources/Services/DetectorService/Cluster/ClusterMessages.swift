@@ -112,6 +112,8 @@ extension ClusterLink {
         package var listening = Listening.yes
         /// Nil stands for all groups.
         package var heldGroups: [String?] = []
+        /// Nil until the detector loop has turned once.
+        package var silentCarriers: [Carrier]?
         /// A fingerprint of each setting that all detectors should share.
         package var settings: [String: String] = [:]
         package var receivers: [ReceiverStatus] = []

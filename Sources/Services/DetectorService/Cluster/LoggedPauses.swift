@@ -37,7 +37,7 @@ struct LoggedPauses: Sendable {
 extension EventMessage {
     /// Whether the feed of a cluster has events of its kind.
     package var isPassedOnByCluster: Bool {
-        meaning.map { $0.isAboutPresentLife || $0.amendsVerdicts } ?? true
+        meaning.map { $0.isAboutPresentLife || $0.amendsVerdicts || $0.isAboutCarrier } ?? true
     }
 
     /// Whether it says that the pause of a node begins, changes, or ends.

@@ -302,11 +302,9 @@ struct EventPublisher: ~Copyable {
         let now = links.now
         let turn = links.report.turn(at: now, forBeaconDueAt: nextBeacon)
         nextBeacon = now + Self.beaconInterval
-        var beacon = log.beacon(of: levels)
-        beacon.listening = turn.listening
-        beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
-        beacon.holds = turn.heldGroups.map { $0 ?? "all" }
+        let beacon = turn.completing(log.beacon(of: levels), at: now)
         try sockets.publish(beacon)
+        if cluster == nil, let carriers = turn.silentCarriers { incidents.link.put(.silentCarriers(carriers)) }
         incidents.link.put(beacon, at: now)
         sockets.subscribers.answer(from: log, isTimeUp: true)
         cluster?.journal.answerSubscribers(isTimeUp: true)
@@ -409,6 +407,7 @@ struct EventPublisher: ~Copyable {
         answer.cluster?.nodes = cluster?.link.fleet.count
         answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
         answer.problems = sources.problems
+        answer.silentCarriers = links.report.turn(at: links.now).silentCarriers
         var advice = [links.configurationWatch.warning].compactMap(\.self) + links.downNodes.advice.withLock { $0 }
         advice += sources.warningsOfUnwatchedNodes
         answer.advice = advice.isEmpty ? nil : advice

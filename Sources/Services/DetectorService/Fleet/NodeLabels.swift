@@ -38,7 +38,7 @@ extension Event {
         switch self {
         case .transition(let transition): transition.node
         case .notice(let notice): notice.node
-        case .hold: nil
+        case .hold, .carrier: nil
         }
     }
 }

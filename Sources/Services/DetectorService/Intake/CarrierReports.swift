@@ -1,6 +1,6 @@
 import PhiAccrual
 
-/// Collects what the detector must know about the connections that carry several nodes. `Connections` feeds it.
+/// Collects what the detector must know about the connections of carriers. `Connections` feeds it.
 struct CarrierReports {
     typealias ConnectionID = Connections.ConnectionID
 
@@ -31,8 +31,8 @@ struct CarrierReports {
 
     func contains(_ id: ConnectionID) -> Bool { known[id] != nil }
 
-    /// A connection has got enough nodes.
-    /// - Parameter since: When its first node was heard.
+    /// A connection has declared itself a carrier.
+    /// - Parameter since: When its first node or job was heard.
     mutating func add(_ id: ConnectionID, of carrier: Carrier, with nodes: Set<NodeKey>, since: Instant) {
         lastID += 1
         known[id] = Known(connection: CarrierConnection(id: lastID, carrier: carrier, since: since), reportedAt: since)

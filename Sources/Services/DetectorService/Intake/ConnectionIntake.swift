@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiZeroMQ
 
@@ -35,9 +36,11 @@ struct ConnectionIntake {
     }
 
     /// A frame has named a node that is no job. The fleet is not changed: `inout` saves a copy.
+    ///
+    /// - Parameter hasTarget: Whether the frame names the target of a probe. That is how a prober before version 0.9 declares itself.
     /// - Returns: Whether another process has sent it, through a connection that the node was not known to use.
     mutating func note(
-        _ key: NodeKey, namedIn message: borrowing Message, from socket: Int, hasKeys: Bool,
+        _ key: NodeKey, namedIn message: borrowing Message, from socket: Int, hasKeys: Bool, hasTarget: Bool,
         in fleet: inout WatchedFleet
     ) -> Bool {
         guard let id = connection(of: message, from: socket) else {
@@ -45,10 +48,25 @@ struct ConnectionIntake {
             return false
         }
         table.carriers.noteFrame(at: id)
-        guard !table.isKnown(key, at: id) else { return false }
-        let address = id == Self.ofAgent ? nil : message.property("Peer-Address") ?? "localhost"
-        table.note(key, at: id, address: address, keyNumber: hasKeys ? Peer(of: message)?.key : nil)
-        return address != nil
+        let isDeclaring = hasTarget && !table.carriers.contains(id)
+        guard isDeclaring || !table.isKnown(key, at: id) else { return false }
+        var sender = Self.sender(of: message, at: id, hasKeys: hasKeys)
+        if hasTarget { sender.isCarrier = true }
+        table.note(key, at: id, from: sender)
+        return sender.address != nil
+    }
+
+    mutating func note(pingOf job: NodeKey, in message: borrowing Message, at id: ConnectionID, hasKeys: Bool) {
+        table.note(pingOf: job, at: id, from: Self.sender(of: message, at: id, hasKeys: hasKeys))
+    }
+
+    private static func sender(of message: borrowing Message, at id: ConnectionID, hasKeys: Bool)
+        -> Connections.Sender
+    {
+        guard id != ofAgent else { return Connections.Sender(isCarrier: true) }
+        return Connections.Sender(
+            address: message.property("Peer-Address") ?? "localhost", key: hasKeys ? Peer(of: message)?.key : nil,
+            isCarrier: message.property(CarrierDeclaration.property).flatMap(CarrierDeclaration.init) != nil)
     }
 
     /// A node is heard by HTTP, or by the detector's own probes.

@@ -18,11 +18,11 @@ struct Connections {
     private struct Connection {
         /// Nodes that were heard last through it.
         var nodes: Set<NodeKey> = []
-        /// The first node that was heard through it.
-        var first: NodeKey
+        /// The first node that was heard through it; nil if it has only carried pings.
+        var first: NodeKey?
         var isShared = false
         var peer: UInt64?
-        /// When the first node was heard.
+        /// When the first node or job was heard.
         var since: Instant
     }
     /// Who is behind a connection.
@@ -30,6 +30,8 @@ struct Connections {
         var address: String?
         /// The number of its key in the `AccessRules`.
         var key: Int?
+        /// Whether it has said that it passes on the heartbeats of others.
+        var isCarrier = false
     }
     private struct Announcement {
         var key: NodeKey
@@ -37,11 +39,11 @@ struct Connections {
         var sender: Sender
     }
 
-    /// Names the program behind a connection that carries several nodes.
+    /// Names the program behind a connection that has declared itself a carrier.
     var carrier: (Sender) -> Carrier = { Carrier(keyName: nil, address: $0.address ?? "localhost") }
     var carriers = CarrierReports()
     /// The jobs whose pings have arrived since the last update. A job belongs to a connection only if that is a carrier's.
-    private var pings: [(job: NodeKey, id: ConnectionID)] = []
+    private var pings: [Announcement] = []
     private var connections: [ConnectionID: Connection] = [:]
     /// Those with at least `minLarge` nodes.
     private var large: Set<ConnectionID> = []
@@ -83,12 +85,13 @@ struct Connections {
     }
 
     /// Notes that a node announced itself.
-    /// - Parameter address: The address of the connection's peer.
-    mutating func note(_ key: NodeKey, at id: ConnectionID, address: String?, keyNumber: Int? = nil) {
-        announcements.append(Announcement(key: key, id: id, sender: Sender(address: address, key: keyNumber)))
+    mutating func note(_ key: NodeKey, at id: ConnectionID, from sender: Sender) {
+        announcements.append(Announcement(key: key, id: id, sender: sender))
     }
 
-    mutating func note(pingOf job: NodeKey, at id: ConnectionID) { pings.append((job, id)) }
+    mutating func note(pingOf job: NodeKey, at id: ConnectionID, from sender: Sender) {
+        pings.append(Announcement(key: job, id: id, sender: sender))
+    }
 
     mutating func forget(_ key: NodeKey) {
         guard let number = places[key.rawValue] else { return }
@@ -120,7 +123,10 @@ struct Connections {
             move(node, at: now)
         }
         announcements.removeAll(keepingCapacity: true)
-        for (job, id) in pings where owners[id, default: 1] == 1 { carriers.note(job, at: id) }
+        for ping in pings where owners[ping.id, default: 1] == 1 {
+            if ping.sender.isCarrier { register(ping.id, of: ping.sender, at: now) }
+            carriers.note(ping.key, at: ping.id)
+        }
         pings.removeAll(keepingCapacity: true)
         for change in changes {
             switch change {
@@ -153,19 +159,22 @@ struct Connections {
         forget(node.key)
         moved.append((node.key, node.sender.address))
         places.insert(node.key.rawValue, slot: node.id.number)
+        register(node.id, of: node.sender, at: now)
         // It is taken out, so that its nodes are not copied.
-        var connection =
-            connections.removeValue(forKey: node.id)
-            ?? Connection(first: node.key, peer: node.sender.address.map(Self.number), since: now)
+        guard var connection = connections.removeValue(forKey: node.id) else { return }
         connection.nodes.insert(node.key)
+        connection.first = connection.first ?? node.key
         if node.key != connection.first { connection.isShared = true }
         if connection.nodes.count == Self.minLarge { large.insert(node.id) }
-        if connection.nodes.count >= Carrier.minWitnesses, !carriers.contains(node.id) {
-            carriers.add(node.id, of: carrier(node.sender), with: connection.nodes, since: connection.since)
-        } else {
-            carriers.note(node.key, at: node.id)
-        }
         connections[node.id] = connection
+        carriers.note(node.key, at: node.id)
+    }
+
+    /// A prober before version 0.9 declares itself only with its first error, when its connection may have nodes already.
+    private mutating func register(_ id: ConnectionID, of sender: Sender, at now: Instant) {
+        if connections[id] == nil { connections[id] = Connection(peer: sender.address.map(Self.number), since: now) }
+        guard sender.isCarrier, !carriers.contains(id), let connection = connections[id] else { return }
+        carriers.add(id, of: carrier(sender), with: connection.nodes, since: connection.since)
     }
 
     @discardableResult

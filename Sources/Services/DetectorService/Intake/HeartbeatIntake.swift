@@ -179,10 +179,11 @@ struct HeartbeatIntake: ~Copyable {
 
     /// The present message announces a node.
     private mutating func noteConnection(
-        of key: NodeKey, from index: Int, hasKeys: Bool, in fleet: inout WatchedFleet
+        of key: NodeKey, from index: Int, hasKeys: Bool, hasTarget: Bool = false, in fleet: inout WatchedFleet
     ) {
-        guard connections.note(key, namedIn: message, from: index, hasKeys: hasKeys, in: &fleet) else { return }
-        noteIfWithoutKey(fleet.detector.identity(of: key))
+        let isNew = connections.note(
+            key, namedIn: message, from: index, hasKeys: hasKeys, hasTarget: hasTarget, in: &fleet)
+        if isNew { noteIfWithoutKey(fleet.detector.identity(of: key)) }
     }
 
     private func noteIfWithoutKey(_ node: NodeIdentity?) {
@@ -207,14 +208,14 @@ struct HeartbeatIntake: ~Copyable {
             present.lastReason(of: node.identity)
             ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)
         let output = pings.takeOutput(of: node.key)
-        append(Ping(heartbeat, of: node, reason: reason, output: output), from: index)
+        append(Ping(heartbeat, of: node, reason: reason, output: output), from: index, hasKeys: hasKeys)
     }
 
     /// A job closes its own connection after each ping, so that closing is no evidence.
-    private mutating func append(_ ping: Ping, from index: Int) {
+    private mutating func append(_ ping: Ping, from index: Int, hasKeys: Bool) {
         let id = source(at: index)
         pings.append(ping, from: id)
-        if let id { connections.table.note(pingOf: ping.node.key, at: id) }
+        if let id { connections.note(pingOf: ping.node.key, in: message, at: id, hasKeys: hasKeys) }
     }
 
     @inline(never) private mutating func passesToCluster(
@@ -237,12 +238,14 @@ struct HeartbeatIntake: ~Copyable {
         if hasKeys, !isAuthorized(for: frame.node.key, announced: frame.node.identity, in: &fleet) { return true }
         switch frame.kind {
         case .jobOptions: pings.note(optionsIn: frame)
-        case .start: append(Ping(.started, of: frame.node, interval: frame.interval), from: index)
+        case .start: append(Ping(.started, of: frame.node, interval: frame.interval), from: index, hasKeys: hasKeys)
         case .reason:
             if let piece = frame.node.labels["output"] { pings.note(output: piece, of: frame.node.key) }
             guard let reason = FailureReason(frame) else { break }
             // A prober whose targets all hang sends nothing else.
-            if reason.target != nil { noteConnection(of: frame.node.key, from: index, hasKeys: hasKeys, in: &fleet) }
+            if reason.target != nil {
+                noteConnection(of: frame.node.key, from: index, hasKeys: hasKeys, hasTarget: true, in: &fleet)
+            }
             if let heartbeat = fleet.acceptProvisionalHeartbeat(in: reason, at: links.now) {
                 present.append(heartbeat)
                 if newNodes.isChecking { sources.append(source(at: index)) }

@@ -102,7 +102,7 @@ struct DetectorLoop: ~Copyable {
     private mutating func reportTurn(at awake: Instant) {
         var report = LoopReport.Turn(
             at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups,
-            sharedNames: fleet.detector.sharedNames)
+            silentCarriers: fleet.detector.silentCarriers, sharedNames: fleet.detector.sharedNames)
         if !report.heldGroups.isEmpty { report.heldCarriers = fleet.detector.inspector.heldCarriers }
         links.report.note(report)
     }
@@ -212,6 +212,7 @@ struct DetectorLoop: ~Copyable {
                 calls.forget(NodeKey(of: transition.node))
                 source?.agent?.forgotten.put(NodeKey(of: transition.node))
             }
+            links.report.note(silentCarriers: fleet.detector.silentCarriers)
             links.publisher.put(.events(batch))
         }
         for notice in fleet.dequeueNotices(at: links.now) {

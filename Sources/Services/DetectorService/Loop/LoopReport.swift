@@ -13,6 +13,8 @@ final class LoopReport: Sendable {
         /// Groups whose suspicions are held; nil stands for all nodes.
         var heldGroups: [String?] = []
         var heldCarriers: [HeldCarrier] = []
+        /// Nil until the loop has turned once.
+        var silentCarriers: [Carrier]?
         var sharedNames = SharedNames()
     }
     private let last: Mutex<Turn>
@@ -21,6 +23,9 @@ final class LoopReport: Sendable {
 
     /// Called by the loop, at each turn.
     func note(_ turn: Turn) { last.withLock { $0 = turn } }
+
+    /// Called by the loop before it passes events on. A list that was older than the last notice would undo that notice.
+    func note(silentCarriers: [Carrier]) { last.withLock { $0.silentCarriers = silentCarriers } }
 
     /// The last turn, as it must be understood at `now`.
     func turn(at now: Instant) -> Turn {
@@ -35,5 +40,17 @@ final class LoopReport: Sendable {
         var present = turn(at: now)
         if present.listening == .stalled, turn(at: due).listening != .stalled { present.listening = .recovering }
         return present
+    }
+}
+
+extension LoopReport.Turn {
+    /// Adds what only the loop knows to a beacon of the event log.
+    func completing(_ ofLog: Beacon, at now: Instant) -> Beacon {
+        var beacon = ofLog
+        beacon.listening = listening
+        beacon.loopSecondsAgo = max(0, (now - at).nanoseconds.seconds)
+        beacon.holds = heldGroups.map { $0 ?? "all" }
+        beacon.silentCarriers = silentCarriers
+        return beacon
     }
 }

@@ -138,7 +138,7 @@ struct StallWorld {
                     suspicions[change.node.description] = change.at.nanoseconds.seconds
                 }
             case .notice(let notice): watch.receive(event, of: detector.levels, at: notice.at)
-            case .hold: break
+            case .hold, .carrier: break
             }
         }
     }

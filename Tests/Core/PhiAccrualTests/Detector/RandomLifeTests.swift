@@ -12,7 +12,7 @@ import Testing
     private func isTransition(_ emitted: Emitted) -> Bool { if case .change = emitted { true } else { false } }
     private func instant(_ emitted: Emitted) -> Int64 {
         switch emitted {
-        case .change(_, _, _, _, let at), .notice(_, let at), .hold(_, _, let at): at
+        case .change(_, _, _, _, let at), .notice(_, let at), .hold(_, _, let at), .carrier(_, _, let at): at
         }
     }
     /// The naive detector cannot know the order of nodes that change at one instant.

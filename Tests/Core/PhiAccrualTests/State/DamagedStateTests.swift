@@ -99,7 +99,7 @@ import Testing
             var reader = BinaryReader(writer.bytes)
             _ = try Detector(model: .normal(), from: &reader)
         }
-        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/15"
+        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/16"
         #expect(error?.reason == "it has version normal/9 node/9, but this program reads \(readable)")
     }
     @Test func `if it claims more slots than there are bytes or capacity for`() {

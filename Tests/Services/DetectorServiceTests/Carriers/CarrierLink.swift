@@ -4,8 +4,9 @@ import PhiHeartbeatProtocol
 @testable import PhiDetectorService
 @testable import PhiHeartbeatRelay
 
-/// A relay, a prober, or a single node, with its connection to the detector. Times are nanoseconds.
+/// A relay, a prober, or a program with its own nodes, with its connection to the detector. Times are nanoseconds.
 final class CarrierLink {
+    enum Role { case relay, prober, program }
     enum Fault: CaseIterable {
         /// The process is killed, and its connection closes.
         case kill
@@ -26,8 +27,8 @@ final class CarrierLink {
     private static let keepalive = Int64.seconds(60)
 
     let address: String
-    let nodes: [CarriedNode]
-    let isRelay: Bool
+    var nodes: [CarriedNode]
+    let role: Role
     private(set) var fault: (kind: Fault, since: Int64)?
     /// The connection that the sender believes to have.
     private(set) var connection: Connections.ConnectionID?
@@ -39,11 +40,13 @@ final class CarrierLink {
     private var reports = UnconfirmedReports()
     private var keptPings: [[UInt8]: Delivery] = [:]
 
-    init(address: String, nodes: [CarriedNode], isRelay: Bool) {
+    init(address: String, nodes: [CarriedNode], role: Role) {
         self.address = address
         self.nodes = nodes
-        self.isRelay = isRelay
+        self.role = role
     }
+
+    var isRelay: Bool { role == .relay }
 
     func begin(_ kind: Fault, at now: Int64) {
         fault = (kind, now)

@@ -4,21 +4,19 @@ import PhiTestSupport
 import Testing
 
 struct `Whatever happens to relays and probers` {
-    @Test(arguments: historySeeds(24, quickly: 4) + [221, 374])
+    @Test(arguments: historySeeds(24, quickly: 4) + [207, 221, 374])
     func `each death and each bad run is told, no living node is blamed, and one cause is one page`(seed: UInt64) throws
     {
         var life = try SiteLife(seed: seed)
         for _ in 0..<3 { try life.playEpisode() }
-        guard seed == 374 else { return #expect(life.faults == [], "\(life.history)") }
-        knownLoss(
-            "With holds off, a slow node gets a page of its own if the detector restarts while its relay is away."
-        ) {
-            #expect(life.faults == [], "\(life.history)")
-        }
+        try life.loseFastNodesOfRelay()
+        try life.replaceNodesOfRelay()
+        try life.failProgram()
+        #expect(life.faults == [], "\(life.history)")
     }
 }
 
-/// A random fleet behind relays and probers, and what befalls it. Its judge knows what really happened, and sees only incidents.
+/// A random fleet behind relays and probers, beside programs with several nodes, and what befalls it. Its judge knows what really happened, and sees only incidents.
 private struct SiteLife {
     private struct Episode {
         /// The links that fail, all for one cause.
@@ -40,6 +38,7 @@ private struct SiteLife {
     private(set) var history: [String] = []
     private let world: CarrierWorld
     private let carriers: [CarrierLink]
+    private let program: CarrierLink?
     private let hasHolds: Bool
     private var random: SplitMix64
 
@@ -63,13 +62,20 @@ private struct SiteLife {
                 nodes.append(try node(.node, every: random.chance(0.5) ? 10 : 60))
                 nodes.append(try node(.job, every: random.chance(0.5) ? 30 : 120))
             }
-            carriers.append(CarrierLink(address: "10.0.\(number).1", nodes: nodes, isRelay: isRelay))
+            carriers.append(CarrierLink(address: "10.0.\(number).1", nodes: nodes, role: isRelay ? .relay : .prober))
         }
         let direct = try (0..<(random.chance(0.3) ? 0 : Int.random(in: 5...15, using: &random))).map { number in
-            CarrierLink(address: "10.1.0.\(number)", nodes: [try node(.node, every: 2)], isRelay: false)
+            CarrierLink(address: "10.1.0.\(number)", nodes: [try node(.node, every: 2)], role: .program)
         }
         hasHolds = random.chance(0.8)
-        world = CarrierWorld(carriers + direct, hold: hasHolds ? HoldRule() : nil, seed: seed)
+        // A program has one node in each of several groups. It is too small a part of the fleet for a mass silence.
+        let groups = Self.groups.prefix(3 + Int(seed % 2))
+        let ownNodes = try groups.map {
+            try CarriedNode(.node, group: $0, name: "app", interval: .seconds(2), firstDue: .hours(1) + .seconds(2))
+        }
+        program = direct.isEmpty ? nil : CarrierLink(address: "10.2.0.1", nodes: ownNodes, role: .program)
+        world = CarrierWorld(
+            carriers + direct + [program].compactMap(\.self), hold: hasHolds ? HoldRule() : nil, seed: seed)
         self.carriers = carriers
         self.random = random
         history =
@@ -101,11 +107,66 @@ private struct SiteLife {
         for link in episode.failing { link.endFault() }
         try world.run(for: Self.timeToTell)
         // A slow node that is young may have its maximum timeout.
-        for _ in 0..<10 where !untoldDeaths(in: episode).isEmpty { try world.run(for: .seconds(60)) }
+        for _ in 0..<10 where !untold(episode.dead).isEmpty { try world.run(for: .seconds(60)) }
         judge(episode, by: Array(world.changes[earlier...]))
-        for node in episode.dead { node.revive() }
+        try recover(episode.dead)
+    }
+
+    /// The relay works, and only its slow nodes and its jobs can show that.
+    mutating func loseFastNodesOfRelay() throws {
+        guard let relay = carriers.first(where: { $0.nodes.contains { $0.kind == .job } }) else { return }
+        let dead = relay.nodes.filter { $0.interval <= .seconds(2) }
+        history.append("the fast nodes behind \(relay.address) die at \(world.now.seconds)")
+        for node in dead { node.die() }
+        try world.run(for: Self.timeToTell)
+        judgeDeaths(of: dead, behindWorking: relay)
+        try recover(dead)
+    }
+
+    /// A site loses power, and comes back with one node under a new name.
+    mutating func replaceNodesOfRelay() throws {
+        guard let relay = carriers.first(where: { $0.isRelay && $0.nodes.allSatisfy { $0.kind == .node } }) else {
+            return
+        }
+        let dead = relay.nodes
+        let fault = CarrierLink.Fault.allCases.randomElement(using: &random) ?? .kill
+        history.append("\(fault) of \(relay.address) with all its nodes at \(world.now.seconds)")
+        relay.begin(fault, at: world.now)
+        for node in dead { node.die() }
+        try world.run(for: .random(in: .seconds(1)...(.seconds(100)), using: &random))
+        relay.nodes.append(
+            try CarriedNode(.node, group: "web", name: "new", interval: .seconds(2), firstDue: world.now))
+        relay.endFault()
+        try world.run(for: Self.timeToTell)
+        judgeDeaths(of: dead, behindWorking: relay)
+        try recover(dead)
+    }
+
+    /// Its subscribers must not wait for a hold.
+    mutating func failProgram() throws {
+        guard let program else { return }
+        let earlier = world.changes.count
+        let began = world.now
+        let fault = CarrierLink.Fault.allCases.randomElement(using: &random) ?? .kill
+        history.append("\(fault) of the program at \(began.seconds)")
+        program.begin(fault, at: began)
+        try world.run(for: .seconds(90))
+        for node in program.nodes {
+            let delay = world.lastSuspicion(of: node).map { $0 - began }
+            if (0...6 * node.interval).contains(delay ?? -1) { continue }
+            faults.append("\(node.name) is suspected after \(delay?.seconds ?? .infinity) s")
+        }
+        faults += untold(program.nodes).map { "the death of \($0.name) is not told" }
+        if world.changes[earlier...].contains(where: { $0.incident.subject.contains("relay") }) {
+            faults.append("a relay is blamed for the program")
+        }
+    }
+
+    private mutating func recover(_ dead: [CarriedNode]) throws {
+        for node in dead { node.revive() }
         try world.run(for: .seconds(320))
         if !world.openIncidents.isEmpty { faults.append("still open: \(world.openIncidents.map(\.summary))") }
+        faults += world.blamesOfHeardCarriers.sorted().map { "a carrier that is heard is blamed: \($0)" }
     }
 
     // MARK: What happens
@@ -149,9 +210,8 @@ private struct SiteLife {
     // MARK: The judge
 
     private mutating func judgeOpenOutage(_ episode: Episode) {
-        let told = Set(world.openIncidents.flatMap(\.nodes))
-        let untold = episode.failing.flatMap(\.nodes).filter { $0.interval <= .seconds(10) && !told.contains($0.name) }
-        if !untold.isEmpty { faults.append("no one is told of \(untold.map(\.name))") }
+        let missing = untold(episode.failing.flatMap(\.nodes).filter { $0.interval <= .seconds(10) })
+        if !missing.isEmpty { faults.append("no one is told of \(missing.map(\.name))") }
     }
 
     private mutating func judge(_ episode: Episode, by changes: [IncidentChange]) {
@@ -187,13 +247,20 @@ private struct SiteLife {
         }
     }
 
-    private func untoldDeaths(in episode: Episode) -> [CarriedNode] {
+    private func untold(_ dead: [CarriedNode]) -> [CarriedNode] {
         let told = Set(world.openIncidents.flatMap(\.nodes))
-        return episode.dead.filter { !told.contains($0.name) }
+        return dead.filter { !told.contains($0.name) }
+    }
+
+    private mutating func judgeDeaths(of dead: [CarriedNode], behindWorking relay: CarrierLink) {
+        faults += untold(dead).map { "the death of \($0.name) is not told" }
+        for incident in world.openIncidents where incident.subject.hasPrefix("relay or prober at \(relay.address)") {
+            faults.append("a working relay is blamed: \(incident.summary)")
+        }
     }
 
     private mutating func judgeRealTrouble(_ episode: Episode, toldIn versions: [Incident]) {
-        faults += untoldDeaths(in: episode).map { "the death of \($0.name) is not told" }
+        faults += untold(episode.dead).map { "the death of \($0.name) is not told" }
         // A downtime may excuse a run whose report could not have arrived.
         let isDisturbed = !episode.failing.isEmpty || history.last?.hasPrefix("the detector") == true
         for job in episode.badJobs where !isDisturbed && !versions.contains(where: { $0.nodes.contains(job.name) }) {

@@ -5,7 +5,7 @@ import PhiTestSupport
 
 @testable import PhiDetectorService
 
-/// Relays, probers, and direct nodes, and a detector with its incidents, in virtual time. Times are nanoseconds.
+/// Relays, probers, and programs with their own nodes, and a detector with its incidents, in virtual time. Times are nanoseconds.
 final class CarrierWorld {
     static let step = Int64.milliseconds(500)
 
@@ -15,7 +15,10 @@ final class CarrierWorld {
     private(set) var changes: [IncidentChange] = []
     /// By job, how many failed runs the detector has learned of.
     private(set) var receivedFailures: [String: Int] = [:]
+    /// The summaries that have called a carrier silent, although something had just come through it.
+    private(set) var blamesOfHeardCarriers: Set<String> = []
 
+    private var lastDeliveries: [String: Int64] = [:]
     private var service: ProbedService
     private var connections = Connections()
     /// When the detector stopped, and when it starts again.
@@ -32,6 +35,8 @@ final class CarrierWorld {
     }
 
     var openIncidents: [Incident] { service.tracker.open }
+
+    func lastSuspicion(of node: CarriedNode) -> Int64? { service.suspicions[node.name]?.nanoseconds }
 
     func restartDetector(after time: Int64) {
         downtime = now..<now + time
@@ -66,17 +71,25 @@ final class CarrierWorld {
             }
             events += closed.map(Connections.Change.closed)
             guard let id = link.connection else { continue }
-            for delivery in deliveries { receive(delivery, at: id, from: link.address) }
+            let sender = Connections.Sender(address: link.address, isCarrier: link.role != .program)
+            for delivery in deliveries { receive(delivery, at: id, from: sender) }
+            if !deliveries.isEmpty { lastDeliveries[link.address] = now }
         }
         guard downtime == nil else { return }
         service.advance(to: instant)
         service.update(&connections, after: events, at: instant)
         changes += service.dequeueChanges()
         _ = service.dequeueVerdicts()
+        for (address, time) in lastDeliveries where now - time == Self.step {
+            let blames = openIncidents.map(\.summary).filter { $0.contains("at \(address) is silent") }
+            blamesOfHeardCarriers.formUnion(blames)
+        }
     }
 
     /// As `HeartbeatIntake` does it.
-    private func receive(_ delivery: CarrierLink.Delivery, at id: Connections.ConnectionID, from address: String) {
+    private func receive(
+        _ delivery: CarrierLink.Delivery, at id: Connections.ConnectionID, from sender: Connections.Sender
+    ) {
         let instant = Instant(nanoseconds: now)
         let node = delivery.node.announcement
         if service.hasStalledCarriers { connections.carriers.noteFrame(at: id) }
@@ -87,10 +100,10 @@ final class CarrierWorld {
         case .ping(let ping):
             service.receive(ping, at: instant)
             if ping.report == .failed { receivedFailures[delivery.node.name, default: 0] += 1 }
-            return connections.note(pingOf: node.key, at: id)
+            return connections.note(pingOf: node.key, at: id, from: sender)
         case .error(let reason): service.receive(sideFrame: reason.frame, at: instant)
         }
         connections.carriers.noteFrame(at: id)
-        if !connections.isKnown(node.key, at: id) { connections.note(node.key, at: id, address: address) }
+        if !connections.isKnown(node.key, at: id) { connections.note(node.key, at: id, from: sender) }
     }
 }

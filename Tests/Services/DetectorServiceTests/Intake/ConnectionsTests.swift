@@ -23,7 +23,7 @@ import Testing
         _ announced: [(NodeKey, Connections.ConnectionID)], _ changes: [Connections.Change], isDrained: Bool = true
     ) -> [ClosedConnection] {
         for (key, id) in announced where !connections.isKnown(key, at: id) {
-            connections.note(key, at: id, address: "10.0.0.\(id.socket)")
+            connections.note(key, at: id, from: Connections.Sender(address: "10.0.0.\(id.socket)"))
         }
         return connections.update(after: changes, isDrained: isDrained)
     }

@@ -13,6 +13,8 @@ struct ProbedService: ~Copyable {
     /// The verdicts of the first level, and the incidents that have opened or changed, since they were last dequeued.
     private var verdicts: [Verdict] = []
     private var changes: [IncidentChange] = []
+    /// For each node, when the first level has last suspected it.
+    private(set) var suspicions: [String: Instant] = [:]
     private var fleet: WatchedFleet
     private var log: EventLog
 
@@ -100,6 +102,8 @@ struct ProbedService: ~Copyable {
             case .other: break
             }
         }
+        // As each beacon does.
+        tracker.apply(.silentCarriers(fleet.detector.silentCarriers), at: now)
         let update = tracker.advance(to: now, time: time)
         changes += update.notices
         fleet.note(update.awaitedProbes, at: now)
@@ -109,6 +113,8 @@ struct ProbedService: ~Copyable {
         _ = log.change(by: message)
         _ = log.append(StoredEvent(message), of: message)
         tracker.apply(.events([message]), at: now)
-        if case .transition(let change) = message, change.level == Self.levels[0] { verdicts.append(change.to) }
+        guard case .transition(let change) = message, change.level == Self.levels[0] else { return }
+        verdicts.append(change.to)
+        if change.to == .suspected { suspicions["\(change.group)/\(change.node)"] = now }
     }
 }

@@ -1,41 +1,74 @@
 import PhiBinaryCoding
 
-/// A program that sends the heartbeats of several nodes through one connection, by the name under which people are told of it.
+/// A program that passes on the heartbeats of other nodes, and says so: a relay, a prober, or a gossip agent.
 ///
-/// The detector cannot see whether that is a relay or a prober, because a relay may forward what a prober sends.
-package struct Carrier: Hashable, Sendable, CustomStringConvertible {
-    /// Follows “the” in a sentence, such as `relay or prober at 10.0.0.5`. Events have this text.
-    package let description: String
+/// A program that sends for several nodes of its own is no carrier. If it dies, its nodes are dead, and their suspicions must not wait.
+package struct Carrier: Hashable, Sendable, Codable {
+    package enum Kind: String, CaseIterable, Sendable, Codable {
+        /// The two are one kind, because a relay may forward what a prober sends.
+        case relayOrProber = "relay-or-prober"
+        /// An agent of `phi gossip` carries the heartbeats of all other agents to its own detector.
+        case gossipAgent = "gossip-agent"
+    }
 
-    private static let remoteWords = "relay or prober "
-    private static let agentWords = "gossip agent "
+    package var kind: Kind
+    /// Tells the carrier from others of its kind, such as `relay-eu at 10.0.0.5`.
+    package var name: String
+
+    /// A silent carrier is established by so many nodes. The others may be slow, or may have died earlier.
+    static let minWitnesses = 2
     private static let maxLengthOfKeyName = 120
+
+    package init(_ kind: Kind, name: String) {
+        self.kind = kind
+        self.name = name
+    }
 
     package init(keyName: String?, address: String) {
         let key = keyName.map { $0.escapingControls.prefix(Self.maxLengthOfKeyName) + " " } ?? ""
-        description = "\(Self.remoteWords)\(key)at \(address.escapingControls)"
+        self.init(.relayOrProber, name: "\(key)at \(address.escapingControls)")
     }
 
-    /// An agent of `phi gossip` carries the heartbeats of all other agents to its own detector.
-    package init(agent: NodeIdentity) { description = Self.agentWords + agent.description }
-
-    /// The inverse of `description`; nil if the text names no carrier.
-    package init?(writtenAs text: String) {
-        guard text.hasPrefix(Self.remoteWords) || text.hasPrefix(Self.agentWords) else { return nil }
-        description = text
-    }
-
-    package var isAgent: Bool { description.hasPrefix(Self.agentWords) }
+    package init(agent: NodeIdentity) { self.init(.gossipAgent, name: agent.description) }
 
     /// A carrier with so many nodes is a failure domain. An agent is itself one of the nodes that may have failed.
-    var minNodes: Int { isAgent ? 2 : 3 }
-    /// So many of them must be overdue to show that it has failed. The others may be jobs, or may have died earlier.
-    package static let minWitnesses = 2
+    var minNodes: Int { kind == .gossipAgent ? 2 : 3 }
 
-    /// A name that tells it from other carriers with the same key and address.
-    func distinguished(by node: NodeIdentity) -> Carrier {
-        Carrier(writtenAs: "\(description) (for \(node) and others)") ?? self
+    /// An identity that tells it from other carriers with the same key and address.
+    func distinguished(by node: NodeIdentity) -> Carrier { Carrier(kind, name: "\(name) (for \(node) and others)") }
+}
+
+extension Carrier: CustomStringConvertible, Comparable {
+    /// Follows “the” in a sentence, such as `relay or prober at 10.0.0.5`. It is also the subject of the carrier's incident.
+    package var description: String { kind.prefix + name }
+
+    /// The inverse of `description`, for what is stored as text. Nil if the text names no carrier.
+    package init?(writtenAs text: String) {
+        guard let kind = Kind.allCases.first(where: { text.utf8.starts(with: $0.prefix.utf8) }) else { return nil }
+        self.init(kind, name: String(decoding: text.utf8.dropFirst(kind.prefix.utf8.count), as: UTF8.self))
     }
+
+    package static func < (one: Carrier, other: Carrier) -> Bool { one.description < other.description }
+}
+
+extension Carrier.Kind {
+    fileprivate var prefix: String {
+        switch self {
+        case .relayOrProber: "relay or prober "
+        case .gossipAgent: "gossip agent "
+        }
+    }
+}
+
+/// A carrier has fallen silent, or is heard again.
+package struct CarrierChange: Hashable, Sendable {
+    package var carrier: Carrier
+    package var isSilent: Bool
+    package var at: Instant
+    /// When the carrier was last heard before its silence.
+    package var lastHeard: Instant
+    /// How many nodes and jobs it carries.
+    package var nodes: Int
 }
 
 /// One connection of a carrier.

@@ -1,30 +1,37 @@
-/// Decides when a carrier has failed, and what follows when it is back.
+/// Decides when a carrier is silent, and when it is heard again. No other part of Phi has a rule about that.
+///
+/// A carrier is *silent* once two of its nodes have fallen silent with it. It is *heard* as soon as anything arrives through its
+/// connection, or through a new connection that takes its place. Each of the two changes is an event.
 enum CarrierKeeper {
-    /// Finds out whether the carrier of a node whose time is up has failed.
-    static func examineCarrier(of slot: Int, in nodes: inout NodeTable, clocks: SilenceClocks, at now: Instant) {
-        guard let number = nodes.carriers.number(of: slot), nodes.carriers[number]?.failedAt == nil,
+    /// Finds out whether the carrier of a node whose time is up has fallen silent.
+    static func examineCarrier(
+        of slot: Int, in nodes: inout NodeTable, clocks: SilenceClocks, at now: Instant, into events: inout [Event]
+    ) {
+        guard let number = nodes.carriers.number(of: slot), nodes.carriers[number]?.isSilent == false,
             let proof = nodes.carriers[number].flatMap({ nodes.silences(clocks).timeOfProof(slot, $0, at: now) })
         else { return }
         updateLastHeard(of: number, sufficient: proof, in: &nodes, clocks: clocks)
         guard let entry = nodes.silences(clocks).carrier(cuttingOff: slot, at: now) else { return }
-        // Incidents know a carrier by its name, and two programs on one machine may fail apart.
-        if nodes.carriers.isAmbiguous(entry.carrier) {
+        // Subscribers know a carrier by its name, and two programs on one machine may fail apart.
+        if nodes.carriers.isAmbiguous(number) {
             let names = entry.members.compactMap { nodes.coldStates[Int($0)].identity }
             if let first = names.min(by: { $0.description < $1.description }) {
                 nodes.carriers.rename(number, to: entry.carrier.distinguished(by: first))
             }
         }
-        if nodes.silences(clocks).witnesses(against: entry, at: now).count >= Carrier.minWitnesses {
-            nodes.carriers.noteFailure(of: number, at: now)
-        }
+        guard nodes.carriers.hasRoomForSilence, nodes.silences(clocks).showsSilence(of: entry, at: now) else { return }
+        // A machine can restart sooner than its nodes time out, and without closing its connection.
+        if let successor = nodes.carriers.successor(of: number) { return nodes.carriers.replace(number, by: successor) }
+        nodes.carriers.noteSilence(of: number, at: now)
+        if let silent = nodes.carriers[number] { events.append(silent.event(isSilent: true, at: now)) }
     }
 
     /// For its jobs, the outage of a carrier is a downtime of the detector.
     fileprivate static func excuseRuns(
-        behind number: CarrierTable.Number, by jobs: JobKeeper, in nodes: inout NodeTable,
+        behind entry: CarrierTable.Entry, by jobs: JobKeeper, in nodes: inout NodeTable,
         clocks: inout SilenceClocks, at now: Instant
     ) {
-        guard let entry = nodes.carriers[number] else { return }
+        guard nodes.carriesHeartbeats(entry) else { return }
         for slot in entry.members.map(Int.init) where nodes.followsJob(slot) && !nodes[slot].state.isSuspectedAnywhere {
             jobs.endDowntime(slot, from: nodes.wallTime(of: entry.lastHeard), to: now, in: &nodes)
             clocks.jobChanged(slot, in: nodes, at: now)
@@ -32,15 +39,32 @@ enum CarrierKeeper {
         }
     }
 
-    /// A new connection that brings back a node of a carrier that is down takes the place of that carrier, with all its nodes. Those
-    /// that stay silent are then no longer cut off. An older connection is only a second way that some of the nodes have.
-    fileprivate static func predecessor(of connection: CarrierConnection, shownBy slot: Int, in carriers: CarrierTable)
-        -> CarrierTable.Number?
+    /// Whether a connection is new, and so are all its nodes.
+    fileprivate static func isNewcomer(
+        _ connection: CarrierConnection, carrying slots: [Int], in carriers: CarrierTable
+    )
+        -> Bool
     {
-        guard let former = carriers.entry(of: slot), former.isDown, former.connection != connection.id,
-            connection.since >= former.lastHeard
-        else { return nil }
-        return carriers.number(of: slot)
+        carriers.number(ofConnection: connection.id) == nil && slots.allSatisfy { carriers.number(of: $0) == nil }
+    }
+
+    /// The carriers that are down, and whose place a new connection takes, with all their nodes.
+    ///
+    /// The nodes that the connection brings back show which carriers those are. If its nodes have new names, the name of the carrier
+    /// shows it. A connection that is older than an outage replaces nothing: it is only a second way that some of the nodes have.
+    fileprivate static func predecessors(
+        of connection: CarrierConnection, carrying slots: [Int], in carriers: CarrierTable
+    ) -> [CarrierTable.Number] {
+        func isReplaced(_ number: CarrierTable.Number) -> Bool {
+            guard let former = carriers[number] else { return false }
+            return former.isDown && former.connection != connection.id && connection.since >= former.lastHeard
+        }
+        guard isNewcomer(connection, carrying: slots, in: carriers) else {
+            return Set(slots.compactMap(carriers.number(of:))).filter(isReplaced).sorted()
+        }
+        let namesakes = carriers.numbers(declaredAs: connection.carrier).filter(isReplaced).sorted()
+        let latest = namesakes.max { carriers[$0]?.lastHeard ?? .earliest < carriers[$1]?.lastHeard ?? .earliest }
+        return latest.map { [$0] } ?? []
     }
 
     /// The nodes of a carrier that is down can only have been heard by another way.
@@ -60,27 +84,31 @@ extension CarrierReport {
         clocks: inout SilenceClocks, at now: Instant, into events: inout [Event]
     ) {
         func endOutage(of number: CarrierTable.Number) {
+            guard let entry = nodes.carriers[number], entry.isDown else { return }
+            if entry.isSilent { events.append(entry.event(isSilent: false, at: now)) }
             CarrierKeeper.excuseRuns(
-                behind: number, by: JobKeeper(learner: learner), in: &nodes, clocks: &clocks, at: now)
-            nodes.carriers.noteRepair(of: number)
+                behind: entry, by: JobKeeper(learner: learner), in: &nodes, clocks: &clocks, at: now)
+            nodes.carriers.endSilence(of: number)
             let outcome = holds.release(carrier: number, in: nodes.silences(clocks), at: now, into: &events)
             outcome.apply(to: &clocks, &learner, in: &nodes, at: now)
         }
         func noteActivity(ofConnection id: UInt64) {
             guard let number = nodes.carriers.number(ofConnection: id) else { return }
-            if nodes.carriers[number]?.isDown == true { endOutage(of: number) }
+            endOutage(of: number)
             nodes.carriers.noteHeard(number, at: now)
         }
         switch self {
         case .carried(let keys, let connection):
-            for slot in keys.compactMap({ nodes.slot(of: $0) }) {
-                var moving = [slot]
-                if let former = CarrierKeeper.predecessor(of: connection, shownBy: slot, in: nodes.carriers) {
-                    endOutage(of: former)
-                    moving = nodes.carriers[former]?.members.map(Int.init) ?? moving
-                }
-                for slot in moving { nodes.carriers.add(slot, to: connection, at: now) }
+            let slots = keys.compactMap { nodes.slot(of: $0) }
+            let isNewcomer = CarrierKeeper.isNewcomer(connection, carrying: slots, in: nodes.carriers)
+            let predecessors = CarrierKeeper.predecessors(of: connection, carrying: slots, in: nodes.carriers)
+            for former in predecessors {
+                endOutage(of: former)
+                let members = nodes.carriers[former]?.members ?? []
+                for slot in members { nodes.carriers.add(Int(slot), to: connection, at: now) }
             }
+            for slot in slots { nodes.carriers.add(slot, to: connection, at: now) }
+            if isNewcomer, predecessors.isEmpty { nodes.carriers.noteNew(connection) }
             noteActivity(ofConnection: connection.id)
         case .direct(let keys): for slot in keys.compactMap({ nodes.slot(of: $0) }) { nodes.carriers.remove(slot) }
         case .active(let id): noteActivity(ofConnection: id)
@@ -89,6 +117,13 @@ extension CarrierReport {
             CarrierKeeper.updateLastHeard(of: number, sufficient: .never, in: &nodes, clocks: clocks)
             nodes.carriers.noteClosing(of: number)
         }
+    }
+}
+
+extension CarrierTable.Entry {
+    fileprivate func event(isSilent: Bool, at now: Instant) -> Event {
+        .carrier(
+            CarrierChange(carrier: carrier, isSilent: isSilent, at: now, lastHeard: lastHeard, nodes: members.count))
     }
 }
 

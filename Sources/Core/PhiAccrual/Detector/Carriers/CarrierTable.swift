@@ -8,17 +8,23 @@ struct CarrierTable: Sendable {
     typealias Number = UInt16
 
     struct Entry: Sendable {
+        /// Who its connection says that it is.
+        let declared: Carrier
+        /// Its identity in events. It differs from `declared` if another carrier has declared the same.
         fileprivate(set) var carrier: Carrier
         /// Nil once the connection has closed.
         fileprivate(set) var connection: UInt64?
         fileprivate(set) var lastHeard: Instant
-        /// When enough of its nodes showed that it has failed; nil if it has been heard since.
-        fileprivate(set) var failedAt: Instant?
+        /// When enough of its nodes showed that it is silent; nil if it has been heard since.
+        fileprivate(set) var foundSilentAt: Instant?
+        /// When its connection began, if that has brought only new nodes, and has not taken the place of another carrier.
+        fileprivate(set) var newSince: Instant?
         /// The slots of its nodes, in an order that joins and leaves determine.
         fileprivate(set) var members: [Int32] = []
 
         var isClosed: Bool { connection == nil }
-        var isDown: Bool { isClosed || failedAt != nil }
+        var isSilent: Bool { foundSilentAt != nil }
+        var isDown: Bool { isClosed || isSilent }
 
         /// Whether a node was heard while the carrier was down, and so has another way to the detector.
         func isBypassed(by node: WatchedNode) -> Bool {
@@ -35,6 +41,8 @@ struct CarrierTable: Sendable {
 
     /// The nodes of further carriers are judged like those that have none.
     static let numbers = Number(GroupLimit.count)...Number.max
+    /// Each beacon lists the silent carriers. If more than these fail at once, that is a mass silence of groups or of all nodes.
+    private static let maxSilent = 256
 
     private var entries: [Number: Entry] = [:]
     private var openConnections: [UInt64: Number] = [:]
@@ -43,15 +51,17 @@ struct CarrierTable: Sendable {
     private var nextNumber = numbers.lowerBound
     /// The carriers of an earlier run, whose connections are unknown.
     private var restored: [Carrier: Number] = [:]
-    /// How many entries have each name.
-    private var nameCounts: [Carrier: Int] = [:]
-    /// The carriers that have failed without closing their connections.
+    private var numbersByDeclaration: [Carrier: Set<Number>] = [:]
+    /// The carriers that are silent without having closed their connections.
     private var stalled: Set<Number> = []
+    /// All carriers that are silent, in order.
+    private(set) var silent: [Carrier] = []
     /// How often a job has been through the outage of its carrier. No verdict depends on it, so it is not stored.
     var downtimesOfJobs: UInt64 = 0
 
     @inline(__always) var isEmpty: Bool { entries.isEmpty }
     @inline(__always) var hasStalledCarriers: Bool { !stalled.isEmpty }
+    var hasRoomForSilence: Bool { silent.count < Self.maxSilent }
 
     subscript(number: Number) -> Entry? { entries[number] }
 
@@ -60,7 +70,22 @@ struct CarrierTable: Sendable {
     }
     func number(ofConnection id: UInt64) -> Number? { openConnections[id] }
     func entry(of slot: Int) -> Entry? { number(of: slot).flatMap { entries[$0] } }
-    func isAmbiguous(_ carrier: Carrier) -> Bool { nameCounts[carrier, default: 0] > 1 }
+    func numbers(declaredAs carrier: Carrier) -> Set<Number> { numbersByDeclaration[carrier] ?? [] }
+
+    /// Whether another entry has the same identity in events.
+    func isAmbiguous(_ number: Number) -> Bool {
+        guard let entry = entries[number] else { return false }
+        return numbers(declaredAs: entry.declared).contains { $0 != number && entries[$0]?.carrier == entry.carrier }
+    }
+
+    /// A new carrier with the same declaration that has appeared since this one was last heard.
+    func successor(of number: Number) -> Number? {
+        guard let former = entries[number] else { return nil }
+        return numbers(declaredAs: former.declared).sorted().first { other in
+            guard other != number, let entry = entries[other], !entry.isDown else { return false }
+            return entry.newSince ?? .earliest >= former.lastHeard
+        }
+    }
 
     // MARK: Nodes
 
@@ -68,15 +93,30 @@ struct CarrierTable: Sendable {
     mutating func add(_ slot: Int, to connection: CarrierConnection, at now: Instant) {
         if let known = openConnections[connection.id], known == number(of: slot) { return }
         remove(slot)
-        let entry = Entry(carrier: connection.carrier, connection: connection.id, lastHeard: now)
+        let carrier = connection.carrier
+        let entry = Entry(declared: carrier, carrier: carrier, connection: connection.id, lastHeard: now)
         if let number = openConnections[connection.id] ?? insert(entry) { join(slot, number) }
     }
 
     /// The node had this carrier in an earlier run. That connection has closed with the run.
-    mutating func restore(_ slot: Int, with carrier: Carrier, at now: Instant) {
+    /// - Parameter foundSilentAt: Nil unless the carrier was silent in that run.
+    mutating func restore(_ slot: Int, with carrier: Carrier, foundSilentAt: Instant?, at now: Instant) {
         remove(slot)
-        restored[carrier] = restored[carrier] ?? insert(Entry(carrier: carrier, lastHeard: now))
-        if let number = restored[carrier] { join(slot, number) }
+        restored[carrier] = restored[carrier] ?? insert(Entry(declared: carrier, carrier: carrier, lastHeard: now))
+        guard let number = restored[carrier] else { return }
+        join(slot, number)
+        if let foundSilentAt, entries[number]?.isSilent == false, hasRoomForSilence {
+            noteSilence(of: number, at: foundSilentAt)
+        }
+    }
+
+    /// Moves all nodes of a carrier to its successor.
+    mutating func replace(_ number: Number, by successor: Number) {
+        entries[successor]?.newSince = nil
+        for slot in (entries[number]?.members ?? []).map(Int.init) {
+            remove(slot)
+            join(slot, successor)
+        }
     }
 
     mutating func remove(_ slot: Int) {
@@ -90,7 +130,10 @@ struct CarrierTable: Sendable {
         }
         guard let entry = entries[number], entry.members.isEmpty else { return }
         noteClosing(of: number)
-        releaseName(of: number)
+        endSilence(of: number)
+        if restored[entry.declared] == number { restored[entry.declared] = nil }
+        numbersByDeclaration[entry.declared]?.remove(number)
+        if numbers(declaredAs: entry.declared).isEmpty { numbersByDeclaration[entry.declared] = nil }
         entries[number] = nil
     }
 
@@ -108,16 +151,9 @@ struct CarrierTable: Sendable {
 
     private mutating func insert(_ entry: Entry, as number: Number) {
         entries[number] = entry
-        nameCounts[entry.carrier, default: 0] += 1
-        guard let id = entry.connection else { return }
-        openConnections[id] = number
-        if entry.failedAt != nil { stalled.insert(number) }
-    }
-
-    private mutating func releaseName(of number: Number) {
-        guard let name = entries[number]?.carrier else { return }
-        if restored[name] == number { restored[name] = nil }
-        nameCounts[name] = nameCounts[name].flatMap { $0 > 1 ? $0 - 1 : nil }
+        numbersByDeclaration[entry.declared, default: []].insert(number)
+        if let id = entry.connection { openConnections[id] = number }
+        if let instant = entry.foundSilentAt { noteSilence(of: number, at: instant) }
     }
 
     private mutating func advanceNumber() { nextNumber = nextNumber < .max ? nextNumber + 1 : Self.numbers.lowerBound }
@@ -131,9 +167,12 @@ struct CarrierTable: Sendable {
     // MARK: What happens to a carrier
 
     mutating func rename(_ number: Number, to name: Carrier) {
-        releaseName(of: number)
+        assert(entries[number]?.isSilent == false, "subscribers know a silent carrier by its name")
         entries[number]?.carrier = name
-        nameCounts[name, default: 0] += 1
+    }
+
+    mutating func noteNew(_ connection: CarrierConnection) {
+        if let number = openConnections[connection.id] { entries[number]?.newSince = connection.since }
     }
 
     mutating func noteHeard(_ number: Number, at instant: Instant) {
@@ -141,14 +180,18 @@ struct CarrierTable: Sendable {
         entries[number]?.lastHeard = max(lastHeard, instant)
     }
 
-    mutating func noteFailure(of number: Number, at now: Instant) {
-        entries[number]?.failedAt = now
-        if entries[number]?.isClosed == false { stalled.insert(number) }
+    mutating func noteSilence(of number: Number, at instant: Instant) {
+        guard let entry = entries[number] else { return }
+        entries[number]?.foundSilentAt = instant
+        if !entry.isClosed { stalled.insert(number) }
+        silent.insert(entry.carrier, at: silent.firstIndex { entry.carrier < $0 } ?? silent.endIndex)
     }
 
-    mutating func noteRepair(of number: Number) {
-        entries[number]?.failedAt = nil
+    mutating func endSilence(of number: Number) {
+        guard let entry = entries[number], entry.isSilent else { return }
+        entries[number]?.foundSilentAt = nil
         stalled.remove(number)
+        if let index = silent.firstIndex(of: entry.carrier) { silent.remove(at: index) }
     }
 
     mutating func noteClosing(of number: Number) {
@@ -165,9 +208,11 @@ extension CarrierTable {
         for (number, entry) in entries.sorted(by: { $0.key < $1.key }) {
             writer.write(number)
             writer.write(entry.carrier)
+            writer.write(entry.declared)
+            writer.write(entry.newSince?.nanoseconds)
             writer.write(entry.connection) { $0.write($1) }
             writer.write(entry.lastHeard.nanoseconds)
-            writer.write(entry.failedAt?.nanoseconds)
+            writer.write(entry.foundSilentAt?.nanoseconds)
             writer.write(UInt32(entry.members.count))
             for slot in entry.members { writer.write(slot) }
         }
@@ -179,10 +224,14 @@ extension CarrierTable {
         nextNumber = try reader.integer(in: Self.numbers)
         for _ in 0..<(try reader.count(ofBytes: 24)) {
             let number = try reader.integer(in: Self.numbers)
+            let carrier: Carrier = try reader.state()
+            let isRecent = reader.layout >= StateLayout.silentCarriers
+            let declared: Carrier = isRecent ? try reader.state() : carrier
+            let newSince = isRecent ? try reader.optionalInstant() : nil
             let entry = Entry(
-                carrier: try reader.state(),
+                declared: declared, carrier: carrier,
                 connection: try reader.optional { reader throws(CorruptData) in try reader.integer() },
-                lastHeard: try reader.instant(), failedAt: try reader.optionalInstant())
+                lastHeard: try reader.instant(), foundSilentAt: try reader.optionalInstant(), newSince: newSince)
             guard entries[number] == nil, entry.connection.flatMap({ openConnections[$0] }) == nil else {
                 throw CorruptData("a relay or prober occurs twice in it")
             }

@@ -1,8 +1,8 @@
 // Whether the silence of a node is that of its carrier.
 //
 // A node is *cut off* if its carrier has fallen silent with it. That alone delays nothing, because the other nodes of the carrier may
-// only be slow. But the node's suspicion names the carrier, so that incidents can find the common cause. The carrier has *failed* when
-// enough of its nodes are cut off. Their suspicions are then held.
+// only be slow. But the node's suspicion names the carrier, so that incidents can find the common cause. The carrier is *silent* when
+// two of its nodes have fallen silent with it. If two of those are also *witnesses*, the suspicions of all its nodes are held.
 
 extension SilentFleet {
     /// The node's carrier, if that has fallen silent with the node. Bring the carrier's `lastHeard` up to date first.
@@ -14,12 +14,7 @@ extension SilentFleet {
     }
 
     private func isFailureDomain(_ entry: CarrierTable.Entry) -> Bool {
-        var missing = entry.carrier.minNodes
-        for slot in entry.members where nodes[Int(slot)].state.isWatched {
-            missing -= 1
-            if missing == 0 { return true }
-        }
-        return false
+        entry.has(entry.carrier.minNodes) { nodes[$0].state.isWatched } && nodes.carriesHeartbeats(entry)
     }
 
     /// A carrier that was heard at this instant, or later, has worked while the node was silent. Nil if more than silence speaks
@@ -47,26 +42,34 @@ extension SilentFleet {
         return last
     }
 
-    /// The nodes that are evidence against their carrier, as many as a sample has. They were alive when it fell silent.
+    /// Whether enough nodes have fallen silent with their carrier to show that it is silent itself.
+    func showsSilence(of entry: CarrierTable.Entry, at now: Instant) -> Bool {
+        entry.has(Carrier.minWitnesses) { hasFallenSilent($0, with: entry, at: now) }
+    }
+
+    /// The nodes that are evidence for a hold of their carrier, as many as a sample has.
     func witnesses(against entry: CarrierTable.Entry, at now: Instant) -> [ActiveHolds.SampledNode] {
         var found: [ActiveHolds.SampledNode] = []
         for member in entry.members {
             guard found.count < HoldRule.sampleSize else { break }
             let slot = Int(member)
-            let node = nodes[slot]
-            guard node.sendsHeartbeats, !entry.isBypassed(by: node),
-                entry.isClosed || isOverdue(slot, at: now.nanoseconds), !isUnheld(slot, at: now.nanoseconds),
-                timeOfProof(slot, entry, at: now) != nil, wasAlive(slot, at: entry.lastHeard, now: now)
+            // A hold that has ended has moved the node's deadline, but was no sign of life.
+            let wasHeld = clocks[slot].heldSilence?.reason ?? .undecided != .undecided
+            guard nodes[slot].sendsHeartbeats, !wasHeld, !isUnheld(slot, at: now.nanoseconds),
+                hasFallenSilent(slot, with: entry, at: now)
             else { continue }
-            found.append(ActiveHolds.SampledNode(slot: member, key: node.key))
+            found.append(ActiveHolds.SampledNode(slot: member, key: nodes[slot].key))
         }
         return found
     }
 
-    /// Whether the node's time was not up at that instant. A hold that has ended has moved its deadline, but was no sign of life.
-    private func wasAlive(_ slot: Int, at instant: Instant, now: Instant) -> Bool {
-        guard clocks[slot].heldSilence?.reason ?? .undecided == .undecided else { return false }
-        return clocks.deadline(slot, 0, in: nodes, at: now)?.expiry ?? .earliest > instant
+    /// Whether the node's time was not up when its carrier was last heard, and the node is missed or cannot be heard any more.
+    private func hasFallenSilent(_ slot: Int, with entry: CarrierTable.Entry, at now: Instant) -> Bool {
+        let node = nodes[slot]
+        guard !entry.isBypassed(by: node) else { return false }
+        guard entry.isClosed || node.sendsHeartbeats && isOverdue(slot, at: now.nanoseconds) else { return false }
+        guard timeOfProof(slot, entry, at: now) != nil else { return false }
+        return clocks.deadline(slot, 0, in: nodes, at: now)?.expiry ?? .earliest > entry.lastHeard
     }
 
     /// What a hold says about the nodes of a carrier.
@@ -77,7 +80,24 @@ extension SilentFleet {
     }
 }
 
+extension CarrierTable.Entry {
+    /// Whether at least so many of its nodes match. The search ends as soon as they do.
+    fileprivate func has(_ count: Int, where matches: (_ slot: Int) -> Bool) -> Bool {
+        var missing = count
+        for slot in members where matches(Int(slot)) {
+            missing -= 1
+            if missing == 0 { return true }
+        }
+        return false
+    }
+}
+
 extension NodeTable {
+    /// Only regular heartbeats show when a carrier fell silent. The pings of jobs may be days apart.
+    func carriesHeartbeats(_ entry: CarrierTable.Entry) -> Bool {
+        entry.has(Carrier.minWitnesses) { !self[$0].isJob }
+    }
+
     @inline(__always) func hasCarrier(_ key: NodeKey) -> Bool {
         !carriers.isEmpty && slot(of: key).flatMap { carriers.number(of: $0) } != nil
     }

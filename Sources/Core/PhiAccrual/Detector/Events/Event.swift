@@ -19,6 +19,7 @@ package enum Event: Hashable, Sendable {
     case transition(Transition)
     case notice(Notice)
     case hold(HoldChange)
+    case carrier(CarrierChange)
 }
 
 /// A change of verdict on one node at one level, with its evidence.

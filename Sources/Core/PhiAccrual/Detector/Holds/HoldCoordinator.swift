@@ -4,7 +4,7 @@
 /// at each heartbeat. So the coordinator looks at a sample of other nodes only when a node's time is up, and `SilenceVerdict` judges
 /// that sample. A hold is then checked a few times a second, until the nodes are heard again or its time is over.
 ///
-/// A carrier that has failed needs no sample. All its nodes are held, whatever their groups and intervals are, until it is heard again.
+/// A carrier that is silent needs no sample. All its nodes are held, whatever their groups and intervals are, until it is heard again.
 ///
 /// The coordinator changes no node and no clock. It says which node waits until when, and which nodes are released.
 struct HoldCoordinator: Sendable {
@@ -109,23 +109,25 @@ struct HoldCoordinator: Sendable {
         }
     }
 
-    /// Returns whether the hold of the node's carrier covers it, and begins that hold if needed. Nil if no failed carrier decides that.
+    /// Returns whether the hold of the node's carrier covers it, and begins that hold if needed. Nil if no silent carrier decides that.
     private mutating func holdWithCarrier(
         _ slot: Int, in fleet: SilentFleet, at due: Int64, under rule: HoldRule, into events: inout [Event]
     ) -> Bool? {
         let now = Instant(nanoseconds: due)
         guard let number = fleet.nodes.carriers.number(of: slot), let entry = fleet.carrier(cuttingOff: slot, at: now),
-            let failedAt = entry.failedAt
+            let foundSilentAt = entry.foundSilentAt
         else { return nil }
         if holds.isActive(number) { return true }
         guard holds.active.count(where: { $0.carrier != nil }) < Self.maxHeldCarriers else { return nil }
         // A slow node may time out long after the others. It needs no second hold.
-        let until = failedAt.nanoseconds.addingSaturated(rule.maxDuration)
+        let until = foundSilentAt.nanoseconds.addingSaturated(rule.maxDuration)
         guard due < until, !fleet.nodes[slot].state.isSuspectedAnywhere else { return false }
+        let witnesses = fleet.witnesses(against: entry, at: now)
+        guard witnesses.count >= Carrier.minWitnesses else { return nil }
         let hold = Hold(
             scope: number, began: due, silentSince: entry.lastHeard.nanoseconds, until: until,
             nextCheck: min(due.addingSaturated(ActiveHolds.checkInterval), until), heard: 0,
-            sampledNodes: fleet.witnesses(against: entry, at: now), rule: rule, carrier: fleet.heldNodes(of: entry))
+            sampledNodes: witnesses, rule: rule, carrier: fleet.heldNodes(of: entry))
         holds.begin(hold)
         events += fleet.events(.begins, of: hold, at: due)
         return true
@@ -184,7 +186,7 @@ struct HoldCoordinator: Sendable {
     /// Whether a hold has no reason any more: few nodes of its scope are overdue, or those that are had time to reconnect.
     private mutating func isOver(_ hold: Hold, in fleet: SilentFleet, at now: Int64) -> Bool {
         guard fleet.nodes.settings.rules.usesHolds else { return true }
-        if hold.carrier != nil { return hold.scope.flatMap { fleet.nodes.carriers[$0]?.failedAt } == nil }
+        if hold.carrier != nil { return hold.scope.flatMap { fleet.nodes.carriers[$0]?.foundSilentAt } == nil }
         if let recoveredAt = hold.recoveredAt, now.subtractingSaturated(recoveredAt) >= Self.reconnectionTime {
             return true
         }

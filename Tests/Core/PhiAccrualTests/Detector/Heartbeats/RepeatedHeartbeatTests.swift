@@ -13,7 +13,7 @@ import Testing
                 switch $0 {
                 case .change(_, _, _, let verdict, _): verdict == .suspected
                 case .notice(let code, _): code == .duplicateNode || code == .restarted
-                case .hold: true
+                case .hold, .carrier: true
                 }
             }
         }

@@ -40,6 +40,11 @@ import Testing
             }
         }
 
+        /// For each event about a carrier, whether it says that the carrier is silent.
+        var silences: [Bool] {
+            events.compactMap { if case .carrier(let change) = $0 { change.isSilent } else { nil } }
+        }
+
         /// For each suspicion of the first level, the carrier that it names.
         var blamed: [Carrier?] {
             events.compactMap { event -> Transition? in
@@ -106,6 +111,31 @@ import Testing
         site.run(seconds: 45)
         let names = ["relay or prober at 10.0.0.5 (for group-0/node-3 and others)", "relay or prober at 10.0.0.5"]
         #expect(site.blamed.map { $0?.description } == names.flatMap { Array(repeating: $0, count: 3) })
+    }
+
+    @Test(arguments: [HoldRule(), nil]) func `show that it is silent, until anything arrives through it`(
+        hold: HoldRule?
+    )
+        throws
+    {
+        var site = try Site(hold: hold)
+        site.run(seconds: 45)
+        #expect(site.silences == [true] && site.detector.silentCarriers == [site.relay.carrier])
+        site.report(.active(site.relay.id))
+        site.run(seconds: 600)
+        #expect(site.silences == [true, false] && site.detector.silentCarriers.isEmpty)
+    }
+
+    @Test(arguments: ["10.0.0.5", "10.0.0.6"])
+    func `are cleared by a new connection with other nodes only if it has the name of their carrier`(address: String)
+        throws
+    {
+        var site = try Site()
+        site.report(.closed(site.relay.id))
+        site.run(seconds: 45)
+        let next = CarrierConnection(id: 2, carrier: Carrier(keyName: nil, address: address), since: site.now)
+        site.report(.carried([NodeKey(rawValue: 7)], by: next))
+        #expect(site.silences == (next.carrier == site.relay.carrier ? [true, false] : [true]))
     }
 
     @Test func `have the same events after a checkpoint in their hold`() throws {

@@ -230,7 +230,7 @@ import Testing
         crowd.live(seconds: 60) { _, _ in false }
         let instants = crowd.emitted.map { emitted in
             switch emitted {
-            case .change(_, _, _, _, let at), .notice(_, let at), .hold(_, _, let at): at
+            case .change(_, _, _, _, let at), .notice(_, let at), .hold(_, _, let at), .carrier(_, _, let at): at
             }
         }
         #expect(crowd.suspicions.count == 50)
