@@ -159,7 +159,7 @@ def test_only_a_sender_that_declares_itself_is_a_carrier(run, declaration):
     sender.is_muted = False
     await_nodes(watcher, "trusted", 3)
     until("the carrier to be heard", lambda: silent_carriers(watcher) == [], watcher.program)
-    events = map(json.loads, watcher.phi("history", "--json").splitlines())
+    events = [json.loads(line).get("event") or {} for line in watcher.phi("history", "--json").splitlines()]
     notices = [(event["code"], event["carrier_id"]) for event in events if "carrier_id" in event]
     assert notices == [(code, carrier) for carrier in carriers for code in ("carrier-silent", "carrier-heard")]
 
