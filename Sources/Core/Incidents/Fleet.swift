@@ -18,6 +18,7 @@ struct Fleet: Sendable {
         var labels: [String: String] = [:]
         /// The `description` of the carrier that its suspicion names, until that carrier is heard.
         var carrier: String?
+        var address: SharedAddress?
         var isJob = false
         var isPaused = false
         /// Whether it came back during its present pause.
@@ -161,6 +162,7 @@ struct Fleet: Sendable {
         count(slot, sign: -1)
         let labels = self[slot].labels
         let carrier = self[slot].carrier
+        let address = self[slot].address
         let wasDown = self[slot].isDown
         edit(&nodes[Int(slot)])
         if wasDown, !self[slot].isDown { forgetFailure(of: slot) }
@@ -169,7 +171,7 @@ struct Fleet: Sendable {
             let former = assignDomains(to: slot)
             domains.noteRelabelling(from: former, to: self[slot].domains, at: now)
             for id in former { domains.release(id) }
-        } else if self[slot].carrier != carrier {
+        } else if self[slot].carrier != carrier || self[slot].address != address {
             for id in assignDomains(to: slot) { domains.release(id) }
         }
         count(slot, sign: 1)
@@ -237,7 +239,7 @@ struct Fleet: Sendable {
 
     /// - Returns: The node's former domains, which the caller must release.
     private mutating func assignDomains(to slot: Slot) -> [Domains.ID] {
-        var new = domains.retain(group: self[slot].identity.group, labels: self[slot].labels, names: domainNames)
+        var new = domains.retain(domainsOf: self[slot], names: domainNames)
         if let carrier = silentCarrier(of: slot) { new.append(domains.retain(.carrier(carrier))) }
         return exchange(&nodes[Int(slot)].domains, with: new)
     }
@@ -279,6 +281,7 @@ extension Fleet.Node {
         let hasOlderLabels = staysSuspected && new.since <= since
         let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)
         if !hasOlderLabels, !lacksLabels { labels = new.labels }
+        address = new.address ?? address
         if new.timeout > .zero { timeout = new.timeout.nanoseconds }
         verdict = new.verdict
         isJob = new.isJob

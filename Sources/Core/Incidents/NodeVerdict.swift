@@ -16,6 +16,7 @@ package struct NodeVerdict: Hashable, Sendable {
     var isProbed = false
     /// The `description` of the carrier through which nothing else arrived either when the node was suspected.
     var carrier: String?
+    var address: SharedAddress?
     /// The silence at the transition.
     package var silence = Duration.zero
     /// The time between its heartbeats; zero if that is unknown.
@@ -67,6 +68,7 @@ package struct NodeVerdict: Hashable, Sendable {
         failure = transition.failure ?? transition.failureWithoutResult
         isProbed = transition.target != nil
         carrier = transition.carrier
+        address = SharedAddress(transition)
         isFirstTrust = isTrust && cause == nil && transition.from != .suspected && transition.from != .left
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)

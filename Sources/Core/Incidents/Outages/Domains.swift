@@ -65,10 +65,12 @@ struct Domains: Sendable {
     /// Retains the domains of a node.
     ///
     /// - Parameter names: The labels that may form a domain; nil: all.
-    mutating func retain(group: String, labels: [String: String], names: [String]?) -> [ID] {
-        var retained = [retain(.fleet), retain(.group(group))]
-        let allowed = labels.filter { names?.contains($0.key) ?? true && Outage.Cause.isDistinct(labelName: $0.key) }
-            .sorted { $0.key < $1.key }
+    mutating func retain(domainsOf node: Fleet.Node, names: [String]?) -> [ID] {
+        var retained = [retain(.fleet), retain(.group(node.identity.group))]
+        let allowed = node.labels.filter {
+            names?.contains($0.key) ?? true && Outage.Cause.isDistinct(labelName: $0.key)
+        }
+        .sorted { $0.key < $1.key }
         for (name, value) in allowed.prefix(Self.maxLabelsPerNode) {
             let key = Key.label(name: name, value: value)
             if labelValues < Self.maxLabelValues || ids[key] != nil { retained.append(retain(key)) }
