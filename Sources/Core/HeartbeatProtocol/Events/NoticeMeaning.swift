@@ -37,6 +37,10 @@ package enum NoticeMeaning: Hashable, Sendable {
     case connectionClosed(graceSeconds: Double)
     /// The failure of a suspected node was reported.
     case failureReported
+    /// A suspected node is heard, and a level withholds its trust. That holds for this time, unless it is repeated.
+    case heardAgain(seconds: Double)
+    /// A node that was heard again would be suspected now, if it had been trusted.
+    case silentAgain(silenceSeconds: Double)
     /// A probe of a suspected node has failed.
     case probeFailed
     /// Most of a node's probes fail. That holds for this time, unless it is said again.
@@ -92,6 +96,8 @@ extension NoticeMeaning {
         case "run-succeeded": self = .runSucceeded
         case "connection-closed": self = .connectionClosed(graceSeconds: numbers["grace_seconds"] ?? 0)
         case "failure-reported": self = .failureReported
+        case "heard-again": self = .heardAgain(seconds: seconds)
+        case "silent-again": self = .silentAgain(silenceSeconds: numbers["silence_seconds"] ?? 0)
         case "probe-failed": self = .probeFailed
         case "probes-unstable": self = .probesUnstable(seconds: seconds)
         case "probes-steady": self = .probesSteady
@@ -139,6 +145,8 @@ extension NoticeMeaning {
         case .runSucceeded: ("run-succeeded", [:])
         case .connectionClosed(let grace): ("connection-closed", ["grace_seconds": grace])
         case .failureReported: ("failure-reported", [:])
+        case .heardAgain(let seconds): ("heard-again", ["seconds": seconds])
+        case .silentAgain(let silence): ("silent-again", ["silence_seconds": silence])
         case .probeFailed: ("probe-failed", [:])
         case .probesUnstable(let seconds): ("probes-unstable", ["seconds": seconds])
         case .probesSteady: ("probes-steady", [:])
