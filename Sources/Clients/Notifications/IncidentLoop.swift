@@ -40,6 +40,8 @@ package struct IncidentLoop: ~Copyable {
     private static let retryInterval: Duration = .seconds(5)
     /// After work that grows with the number of incidents, it is not repeated for so many times as long, or for a tick.
     private static let restFactor = 10
+    /// With many suspected nodes, the forecast is renewed less often.
+    private static let restPerForecastNode = Duration.microseconds(20)
 
     private let clock: LoopClock
     private var loop: EventLoop
@@ -62,8 +64,7 @@ package struct IncidentLoop: ~Copyable {
     private var nextReplacementReport = Instant(nanoseconds: .min)
     private var replacedNodes: Set<NodeIdentity> = []
     private var advice: [String] = []
-    /// The one that the host knows.
-    private var forecast = AlertForecast()
+    private var nextForecast = Instant(nanoseconds: .min)
     private var savedStalls: GroupStalls
 
     /// - Parameter files: Nil without a state folder.
@@ -71,8 +72,8 @@ package struct IncidentLoop: ~Copyable {
         _ settings: IncidentSettings, files: AlertFiles?, inputs: Mailbox<Input>,
         notifier: Notifier, host: any IncidentHost, clock: LoopClock = .system, stop: WakeUp
     ) {
-        var tracker = IncidentTracker(settings)
         let now = clock.now
+        var tracker = IncidentTracker(settings, at: now, time: host.time(of: now))
         do {
             if let saved = try files?.readIncidents() {
                 tracker = try IncidentTracker(settings, restoring: saved, at: now, time: host.time(of: now))
@@ -81,7 +82,7 @@ package struct IncidentLoop: ~Copyable {
         loop = EventLoop(until: stop, clock: clock)
         loop.add(inputs)
         self.tracker = tracker
-        savedStalls = tracker.forecast.stalls
+        savedStalls = tracker.stalls
         self.inputs = inputs
         file = files?.incidents
         self.notifier = notifier
@@ -107,7 +108,7 @@ package struct IncidentLoop: ~Copyable {
             answerRequests()
             try wait()
         }
-        if !isSaved || !tracker.open.isEmpty || forecast.stalls != savedStalls { save() }
+        if !isSaved || !tracker.open.isEmpty || tracker.stalls != savedStalls { save() }
     }
 
     private mutating func wait() throws(ZeroMQError) {
@@ -160,9 +161,10 @@ package struct IncidentLoop: ~Copyable {
         let update = tracker.advance(to: now, time: host.time(of: now))
         if !update.awaitedProbes.isEmpty { host.request(update.awaitedProbes) }
         if !update.isEmpty { isSaved = false }
-        if exchange(&forecast, with: tracker.forecast) != forecast {
-            host.note(forecast)
-            if forecast.stalls.isNews(after: savedStalls) { isSaved = false }
+        if now >= nextForecast {
+            host.note(tracker.forecast)
+            nextForecast = now + Self.restPerForecastNode * tracker.sizeOfForecast
+            if tracker.stalls.isNews(after: savedStalls) { isSaved = false }
         }
         if !isSaved, now >= nextSave { save() }
         guard !update.isEmpty else { return }
@@ -175,7 +177,7 @@ package struct IncidentLoop: ~Copyable {
         host.share(incidentsOf: tracker, at: start)
         do {
             try file?.write(tracker.saved(at: start, time: host.time(of: start)))
-            savedStalls = tracker.forecast.stalls
+            savedStalls = tracker.stalls
             isSaved = true
             hasSaveFailed = false
             nextSave = endOfRest(afterWorkSince: start)

@@ -1,18 +1,21 @@
 import PhiAccrual
 
-/// The one definition of flapping: something fails five times, each time within five minutes of its last recovery.
+/// The one definition of flapping: something fails five times, each time within five minutes of its last recovery. A node also
+/// flaps from its fourth alert on, because its warning may be one more page.
 ///
 /// It applies to each node, and to the subject of each incident. What flaps keeps its incident until it is steady again, so it
 /// pages at most five times. If it then fails within those five minutes, it is still flapping and must be steady for three times
 /// as long, so it can page only a few times more.
 struct Flapping: Hashable, Sendable {
     static let minFailures = 5
+    private static let minAlerts = 4
     private static let minEarlyDeaths = 2
     private static let shortLife = Duration.seconds(30)
     /// The bounds of `steadyTime`. A recovery that outlasts the upper bound ends the series of failures.
     static let steadyTimes = Duration.seconds(60)...Duration.seconds(300)
 
     private(set) var failures = 0
+    private var alerts = 0
     /// The longest time for which it was up or down during the series.
     private(set) var longestPhase = Duration.zero
     /// How often in a row a replaceable node has died soon after its start. Kubernetes waits ever longer between such starts, so
@@ -40,7 +43,8 @@ struct Flapping: Hashable, Sendable {
 
     /// When it stops flapping unless it changes again; nil if it has failed too rarely.
     var steadyAt: Instant? {
-        failures >= Self.minFailures || earlyDeaths >= Self.minEarlyDeaths ? lastChange + steadyTime : nil
+        let flaps = failures >= Self.minFailures || alerts >= Self.minAlerts || earlyDeaths >= Self.minEarlyDeaths
+        return flaps ? lastChange + steadyTime : nil
     }
 
     /// The number of failures with which a later run continues the series.
@@ -66,11 +70,13 @@ struct Flapping: Hashable, Sendable {
     /// It has not recovered only because its nodes flap. That time is no phase of its own, and must not extend `steadyTime`.
     mutating func noteFlappingNodes(at now: Instant) { lastChange = now }
 
-    /// The detector's `damping` has found that the node flaps. The detector now suspects it even while its heartbeats arrive, so
-    /// the node gets the longest time to become steady.
-    mutating func noteDamping() {
+    mutating func noteAlert() { alerts += 1 }
+
+    /// The detector suspects the node even while its heartbeats arrive, so the node gets the longest time to become steady.
+    mutating func noteWithheldTrust(at now: Instant) {
         failures = max(failures, Self.minFailures)
         longestPhase = Self.steadyTimes.upperBound
+        lastChange = now
     }
 
     private mutating func change(toFailing isFailing: Bool, at now: Instant) {

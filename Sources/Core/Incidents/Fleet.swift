@@ -1,13 +1,25 @@
 import PhiAccrual
+import PhiTuning
 
 /// What is known of each node, and the counts that follow from it for groups and domains.
 struct Fleet: Sendable {
     /// A node keeps its slot until it is forgotten.
     typealias Slot = Int32
 
+    /// How a node stands for incidents. A node has an `AlertClock` exactly while it is not `up`.
+    enum Phase {
+        case up
+        /// It is suspected, and there is no sign of life yet.
+        case failing
+        /// It is heard again, but its alert must still open, or may not end yet.
+        case back
+    }
+
     struct Node {
         let identity: NodeIdentity
+        /// The detector's.
         var verdict = Verdict.new
+        var phase = Phase.up
         var since = Timestamp(unixNanoseconds: 0)
         /// The time of its first trust, as far as this observer knows.
         var appeared = Timestamp.distantPast
@@ -23,10 +35,12 @@ struct Fleet: Sendable {
         var isPaused = false
         /// Whether it came back during its present pause.
         var isBackInPause = false
-        /// Whether it is heard again, but stays in its incident because it flaps.
-        var isAwaitingSteadiness = false
-        /// Whether it runs again after a crash, but stays suspected here until people are told of that crash.
-        var isBackFromCrash = false
+        /// The process that was last suspected.
+        var sender: SuspicionChange.Sender?
+        /// How its trouble will end when it is back.
+        var endReason = Incident.EndReason.recovered
+        /// Until when it counts as heard although the detector keeps it suspected.
+        var heardUntil: Instant?
         /// Whether the first level decides about it instead of `incidents.level`: it is a job, or it was down when that setting changed.
         var followsFirstLevel = false
         /// When it last came back from an incident.
@@ -37,10 +51,11 @@ struct Fleet: Sendable {
 
         init(_ identity: NodeIdentity) { self.identity = identity }
 
-        var isSuspected: Bool { verdict == .suspected }
+        var isSuspected: Bool { phase == .failing }
         /// A learning node counts, because it is healthy by its own timeout.
-        var isHeard: Bool { verdict == .trusted || verdict == .learning }
-        var isDown: Bool { isSuspected || isAwaitingSteadiness }
+        var isTrusted: Bool { verdict == .trusted || verdict == .learning }
+        var isHeard: Bool { isTrusted && !isSuspected }
+        var isDown: Bool { phase != .up }
 
         /// The node that the label `parent` names.
         var parent: NodeIdentity? {
@@ -74,16 +89,11 @@ struct Fleet: Sendable {
     private(set) var slots: [NodeIdentity: Slot] = [:]
     /// How often each node has failed recently. Nodes that never failed have no entry.
     var flapping: [Slot: Flapping] = [:]
-    /// What the suspicions rest on, and which groups have stalls.
-    var silences = Silences()
-    /// Which alerts wait for the result of a probe.
-    var probeWaits = ProbeWaits()
+    var alerts: AlertClocks
     /// Only nodes that are down have an entry.
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
     var failedRuns: [Slot: FailedRun] = [:]
-    /// Until when a node that is down waits longer than others do. No wider outage takes it in before that.
-    var waits: [Slot: Instant] = [:]
     /// When the last pause of a job ended.
     var resumptions: [Slot: Instant] = [:]
     private var nodes: [Node] = []
@@ -99,7 +109,10 @@ struct Fleet: Sendable {
     /// The labels that may form a domain; nil: all.
     private var domainNames: [String]?
 
-    init(domainNames: [String]?) { self.domainNames = domainNames }
+    init(_ settings: IncidentSettings, at moment: Moment) {
+        domainNames = settings.domains
+        alerts = AlertClocks(settings.waits, at: moment)
+    }
 
     subscript(slot: Slot) -> Node { nodes[Int(slot)] }
 
@@ -136,8 +149,6 @@ struct Fleet: Sendable {
     /// Whether a cause that began at this time is too old to explain the node's failure.
     func hasOutlived(_ slot: Slot, _ cause: Timestamp) -> Bool { onsets[slot]?.isTooLate(for: cause) ?? false }
 
-    func isWaiting(_ slot: Slot, at now: Instant) -> Bool { waits[slot].map { now < $0 } ?? false }
-
     func isFlapping(_ slot: Slot, at now: Instant) -> Bool { flapping[slot]?.isFlapping(at: now) ?? false }
 
     /// The nodes in the order of their verdicts.
@@ -166,6 +177,7 @@ struct Fleet: Sendable {
         let wasDown = self[slot].isDown
         edit(&nodes[Int(slot)])
         if wasDown, !self[slot].isDown { forgetFailure(of: slot) }
+        assert(self[slot].isDown == (self[clock: slot] != nil), "a node has a clock exactly while it is down")
         if self[slot].isSuspected, self[slot].key == nil { nodes[Int(slot)].key = NodeKey(of: self[slot].identity) }
         if self[slot].domains.isEmpty || self[slot].labels != labels {
             let former = assignDomains(to: slot)
@@ -178,18 +190,19 @@ struct Fleet: Sendable {
     }
 
     /// A carrier that is heard is no longer the cause of any node, not even if it falls silent again.
-    /// - Returns: Whether that is news.
-    mutating func set(_ carrier: Carrier, isSilent: Bool) -> Bool {
+    /// - Returns: The nodes that are or were down with it; nil if the carrier was known to be so.
+    mutating func set(_ carrier: Carrier, isSilent: Bool) -> [Slot]? {
         let name = carrier.description
-        guard isSilent != (silentCarriers[name] != nil) else { return false }
+        guard isSilent != (silentCarriers[name] != nil) else { return nil }
         silentCarriers[name] = isSilent ? carrier : nil
-        for slot in carried[name, default: []].sorted() {
+        let slots = carried[name, default: []].sorted()
+        for slot in slots {
             count(slot, sign: -1)
             if !isSilent { nodes[Int(slot)].carrier = nil }
             for id in assignDomains(to: slot) { domains.release(id) }
             count(slot, sign: 1)
         }
-        return true
+        return slots
     }
 
     mutating func change(domainNames: [String]?) {
@@ -211,6 +224,7 @@ struct Fleet: Sendable {
         slots[identity] = nil
         flapping[slot] = nil
         resumptions[slot] = nil
+        alerts.forget(slot)
         forgetFailure(of: slot)
         nodes[Int(slot)] = Node(identity)
         freeSlots.append(slot)
@@ -223,7 +237,6 @@ struct Fleet: Sendable {
             let hasFirstVerdict = node.isHeard && flapping[slot] == nil && node.cause != .restored
             onsets[slot] = Onset(suspicion, start: hasFirstVerdict ? node.since : nil)
         }
-        if suspicion.isProbed { probeWaits.noteSuspicion(of: slot) }
         guard var run = FailedRun(suspicion) else { return }
         // An incident of version 0.4 has only the text of the job's last failure.
         if node.isSuspected, failedRuns[slot] == nil, let failure = node.failure { run.reason = failure }
@@ -232,8 +245,7 @@ struct Fleet: Sendable {
 
     private mutating func forgetFailure(of slot: Slot) {
         onsets[slot] = nil
-        waits[slot] = nil
-        probeWaits.remove(slot)
+        self[clock: slot] = nil
         failedRuns[slot] = nil
     }
 
@@ -268,24 +280,27 @@ struct Fleet: Sendable {
 }
 
 extension Fleet.Node {
-    /// A node that stays down keeps the beginning of its trouble.
-    mutating func adopt(_ new: NodeVerdict, awaitsSteadiness: Bool) {
-        let staysSuspected = isSuspected && !isBackFromCrash && new.verdict == .suspected
-        let staysDown = isDown && (new.verdict == .suspected || awaitsSteadiness)
+    /// A node that is down keeps the beginning of its trouble. Only its clock says when that trouble is over.
+    mutating func adopt(_ new: NodeVerdict) {
+        let isSuspicion = new.verdict == .suspected
+        let staysSuspected = isSuspected && isSuspicion
         if verdict == .new, new.isTrust { appeared = new.since }
-        if !staysDown { since = new.since }
-        if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
-        if !staysSuspected { carrier = new.verdict == .suspected ? new.carrier : nil }
+        if !isDown { since = new.since }
+        if !isDown || isSuspicion && !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
+        if !staysSuspected { carrier = isSuspicion ? new.carrier : nil }
         if !new.isTrust { failure = staysSuspected ? failure ?? new.failure : new.failure }
         // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
         let hasOlderLabels = staysSuspected && new.since <= since
-        let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)
+        let lacksLabels = new.labels.isEmpty && (staysSuspected || isSuspicion && cause == .joinTimeout)
         if !hasOlderLabels, !lacksLabels { labels = new.labels }
         address = new.address ?? address
         if new.timeout > .zero { timeout = new.timeout.nanoseconds }
         verdict = new.verdict
         isJob = new.isJob
-        isAwaitingSteadiness = awaitsSteadiness
-        isBackFromCrash = false
+        heardUntil = nil
+        guard isSuspicion else { return }
+        phase = .failing
+        sender = new.sender ?? sender
+        endReason = .recovered
     }
 }

@@ -50,8 +50,8 @@ struct IncidentBook: Sendable {
         case .end(let end):
             guard entries[subject] != nil else { return }
             flapping[subject]?.recover(at: end.at ?? moment.now)
-            // An incident of unstable nodes is about flapping itself, and ends only when its nodes are steady.
-            let mayWait = end.reason == .recovered && subject.kind != .unstable
+            // The incidents of single nodes and of unstable ones end only when their nodes are steady.
+            let mayWait = end.reason == .recovered && subject.kind != .unstable && subject.kind != .node
             if mayWait, let steadyAt = flapping[subject]?.steadyAt, moment.now < steadyAt {
                 entries[subject]?.pendingEnd = end
                 steadyTimers[subject] = steadyAt

@@ -6,9 +6,6 @@ package enum IncidentTiming {
     /// How long a machine of the cluster may be away after a clean stop.
     package static let reboot = Duration.seconds(600)
 
-    /// An alert about a probed node waits at most this long for the next result. That is the default period, and time to answer.
-    package static let nextProbe = Duration.seconds(12)
-
     /// A node whose probes fail stays unstable for at least this long after the detector last said so.
     package static let unstableProbes = Duration.seconds(300)
 

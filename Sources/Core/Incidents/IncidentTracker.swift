@@ -1,6 +1,5 @@
 import PhiAccrual
 import PhiBinaryCoding
-import PhiTuning
 
 /// Turns verdicts into incidents: one for each cause.
 ///
@@ -32,9 +31,10 @@ package struct IncidentTracker: Sendable {
     private var repairsRestUntil = Instant(nanoseconds: .min)
     private var lastInput = Instant(nanoseconds: .min)
 
-    package init(_ settings: IncidentSettings) {
+    /// - Parameter time: The wall clock at `now`.
+    package init(_ settings: IncidentSettings, at now: Instant, time: Timestamp) {
         self.settings = settings
-        troubles = NodeTroubles(settings)
+        troubles = NodeTroubles(settings, at: Moment(now: now, time: time))
         blindSpots = BlindSpots(after: settings.after)
     }
 
@@ -87,7 +87,10 @@ package struct IncidentTracker: Sendable {
         troubles.fleet.warningOfStoppedProbers(at: time)
     }
 
-    package var forecast: AlertForecast { AlertForecast(settings, stalls: troubles.fleet.silences.stalls) }
+    /// It takes time in proportion to `sizeOfForecast`.
+    package var forecast: AlertForecast { AlertForecast(of: troubles.fleet, level: settings.level) }
+    package var sizeOfForecast: Int { troubles.fleet.alerts.clocks.count + troubles.fleet.alerts.debts.count }
+    package var stalls: GroupStalls { troubles.fleet.alerts.stalls }
 
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
@@ -123,10 +126,11 @@ package struct IncidentTracker: Sendable {
         return troubles.outages.table.improved.isEmpty ? nil : repairsRestUntil
     }
 
-    /// - Parameter time: The wall clock at `now`. It decides only about times that outlast a restart.
+    /// - Parameter time: The wall clock at `now`. It relates the times of events to instants.
     package mutating func advance(to now: Instant, time: Timestamp) -> IncidentUpdate {
         let moment = Moment(now: now, time: time)
         lastInput = now
+        troubles.fleet.alerts.lastMoment = moment
         if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
         let examinesNodes = hasSnapshot && now >= nextFindings ?? restsUntil
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
@@ -136,7 +140,7 @@ package struct IncidentTracker: Sendable {
             }
         }
         var update = book.dequeueUpdate(at: moment)
-        update.awaitedProbes = troubles.dequeueAwaitedProbes()
+        update.awaitedProbes = exchange(&troubles.fleet.alerts.awaitedProbes, with: AwaitedProbes())
         guard examinesNodes else { return update }
         update.departures = exchange(&troubles.outages.table.departures, with: [:])
             .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
@@ -184,9 +188,7 @@ package struct IncidentTracker: Sendable {
                 }
                 applyToDroppedNode(event, at: now)
                 applyRun(event, at: now)
-                if case .notice(let notice) = event, let node = event.node {
-                    troubles.note(evidence: notice, against: node, at: now)
-                }
+                if case .notice(let notice) = event, let node = event.node { applyEvidence(notice, about: node, at: now) }
             }
         case .pastSuspicion(let begin, let end, let time):
             guard hasSnapshot, let suspicion = NodeVerdict(begin), let trust = NodeVerdict(end) else { return }
@@ -199,7 +201,7 @@ package struct IncidentTracker: Sendable {
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .incidentsOfOthers(let bytes, let time): adopt(bytes, at: Moment(now: now, time: time))
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
-        case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all)
+        case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all, at: now)
         case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
         case .settings(let settings):
@@ -214,9 +216,9 @@ package struct IncidentTracker: Sendable {
         let endReason: Incident.EndReason = level ?? newLevel == newLevel ? .recovered : .reconfigured
         var missing = Set(troubles.fleet.slots.keys).union(troubles.replacements.replaced)
         var decidedByFirstLevel: Set<NodeIdentity> = []
-        var suspicions: [NodeIdentity: PastSuspicion] = [:]
+        troubles.evidenceOfFirstLevel = [:]
         for verdict in snapshot.verdicts(snapshot.firstLevel) {
-            suspicions[verdict.node] = verdict.suspicion
+            if newLevel != snapshot.firstLevel { troubles.follow(firstLevel: verdict, at: now) }
             guard verdict.verdict != .new else { continue }
             if newLevel == snapshot.firstLevel {
                 troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
@@ -228,7 +230,6 @@ package struct IncidentTracker: Sendable {
             }
             if !missing.isEmpty { missing.remove(verdict.node) }
         }
-        troubles.fleet.silences.replaceSuspicions(by: suspicions)
         for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(newLevel)
         where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {
             if !missing.isEmpty { missing.remove(verdict.node) }
@@ -266,14 +267,14 @@ package struct IncidentTracker: Sendable {
             guard hasSnapshot, transition.level == level || transition.level == firstLevel,
                 let verdict = NodeVerdict(transition)
             else { return }
-            if transition.level == firstLevel { troubles.follow(firstLevel: transition, of: verdict.node, at: now) }
+            if transition.level != level { troubles.follow(firstLevel: verdict, at: now) }
             let followsFirstLevel =
                 level != firstLevel && (verdict.countsAtFirstLevel || troubles[verdict.node]?.followsFirstLevel == true)
             guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
-            if let carrier = notice.carrierID { troubles.note(carrier, isSilent: notice.meaning == .carrierSilent) }
+            if let carrier = notice.carrierID { troubles.note(carrier, isSilent: notice.meaning == .carrierSilent, at: now) }
             guard let node = event.node else { return blindSpots.apply(notice, at: now) }
             apply(notice, about: node, at: now)
         }
@@ -287,19 +288,27 @@ package struct IncidentTracker: Sendable {
             troubles.pause(node, Incident.Pause(until: end, reason: notice.reason ?? ""), at: moment)
         case .resumed: troubles.resume(node, at: now)
         case .restarted:
-            troubles.noteCrash(of: node, at: Moment(now: now, time: notice.place.at))
-            troubles.noteRestart(of: node, labels: notice.labels, at: now)
-        case .connectionClosed, .failureReported: troubles.note(evidence: notice, against: node, at: now)
+            troubles.noteRestart(of: node, labels: notice.labels, at: Moment(now: now, time: notice.place.at))
         case .probeFailed: troubles.noteFailedProbe(notice.reason, of: node, at: now)
         case .probesUnstable(let seconds):
             troubles.noteUnstableProbes(notice.reason, of: node, for: Duration(bounding: seconds), at: now)
         case .probesSteady: troubles.noteSteadyProbes(of: node, at: now)
-        case .flapping: troubles.noteDamping(of: node, at: now)
+        case .flapping: troubles.noteWithheldTrust(in: node, at: now)
         case .relabelled: troubles.relabel(node, notice.labels, at: now)
         case .runFailed, .runSucceeded: applyRun(.notice(notice), at: now)
         case .forgotten:
             if troubles[node]?.isDown == true || troubles.dropped[node] != nil { troubles.forget(node, at: now) }
-        default: break
+        default: applyEvidence(notice, about: node, at: now)
+        }
+    }
+
+    /// Applies a notice that says more about a suspected node than its verdict does.
+    private mutating func applyEvidence(_ notice: NoticeMessage, about node: NodeIdentity, at now: Instant) {
+        let time = notice.place.at
+        switch notice.meaning {
+        case .heardAgain(let seconds): troubles.noteHeartbeats(of: node, at: time, validFor: Duration(bounding: seconds), now)
+        case .silentAgain(let seconds): troubles.noteRenewedSilence(of: node, after: Duration(bounding: seconds), at: time, now)
+        default: troubles.note(evidence: notice, against: node, isEarly: level != firstLevel, at: now)
         }
     }
 
@@ -335,7 +344,7 @@ package struct IncidentTracker: Sendable {
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(
             level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
-            replaced: troubles.savedReplacements, stalls: forecast.stalls.times
+            replaced: troubles.savedReplacements, stalls: stalls.times
         ).bytes
     }
 
@@ -346,13 +355,13 @@ package struct IncidentTracker: Sendable {
             for index in saved.nodes.indices { saved.nodes[index].pause = nil }
             return saved
         }
-        return SavedIncidents(level: level, open: open, stalls: forecast.stalls.times).bytes
+        return SavedIncidents(level: level, open: open, stalls: stalls.times).bytes
     }
 
     /// Its own incidents stay, because it may have sent alerts for them.
     private mutating func adopt(_ bytes: [UInt8], at moment: Moment) {
         guard let saved = try? SavedIncidents(bytes, at: moment.time) else { return }
-        troubles.fleet.silences.stalls.adopt(saved.stalls, at: moment.time)
+        troubles.fleet.alerts.stalls.adopt(saved.stalls, at: moment.time)
         guard !hasSnapshot else { return }
         for open in saved.open
         where !book.knows(open.incident.id) && open.nodes.allSatisfy({ troubles[$0.verdict.node] == nil }) {
@@ -364,7 +373,7 @@ package struct IncidentTracker: Sendable {
     package init(_ settings: IncidentSettings, restoring bytes: [UInt8], at now: Instant, time: Timestamp)
         throws(CorruptData)
     {
-        self.init(settings)
+        self.init(settings, at: now, time: time)
         let saved = try SavedIncidents(bytes, at: time)
         level = saved.level
         lastEventTime = saved.lastEventTime
@@ -375,7 +384,7 @@ package struct IncidentTracker: Sendable {
             }
         }
         troubles.restore(replaced: saved.replaced, at: now)
-        troubles.fleet.silences.stalls.adopt(saved.stalls, at: time)
+        troubles.fleet.alerts.stalls.adopt(saved.stalls, at: time)
         // Version 0.3 kept a node that was down in its incident of unstable nodes too.
         for slot in troubles.outages.table.causes.keys { troubles.unstable.remove(slot, .merged, in: troubles.fleet) }
     }

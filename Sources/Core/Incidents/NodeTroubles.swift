@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTuning
 
 /// Follows each node from verdict to verdict, and tells the kinds of incident what that means for them.
 ///
@@ -10,6 +11,8 @@ struct NodeTroubles: Sendable {
 
     /// Beyond so many dropped nodes, the one that was dropped first is forgotten.
     static let maxDropped = 10_000
+    /// How soon a node is examined again that is due, and waits for the domain of its parent.
+    private static let retryInterval = Duration.milliseconds(250)
 
     var fleet: Fleet
     var outages: Outages
@@ -25,14 +28,13 @@ struct NodeTroubles: Sendable {
     private(set) var droppedRevision = 0
     /// By when each healthy node that the detector has lost must be heard again.
     private var rejoinTimers = Timers<NodeIdentity>()
-    /// When nodes that flap will be steady.
-    private var steadyTimers = Timers<Slot>()
-    /// Trust in suspected nodes that does not count yet, and when it will. Trust without a timer waits for a successful run.
-    private var deferredTrust: [NodeIdentity: NodeVerdict] = [:]
-    private var trustTimers = Timers<NodeIdentity>()
+    /// For each node, when its clock or its flapping next calls for a decision.
+    var timers = Timers<Slot>()
+    /// While a later level counts: from when on the first level has more than silence against a node.
+    var evidenceOfFirstLevel: [NodeIdentity: Instant] = [:]
 
-    init(_ settings: IncidentSettings) {
-        fleet = Fleet(domainNames: settings.domains)
+    init(_ settings: IncidentSettings, at moment: Moment) {
+        fleet = Fleet(settings, at: moment)
         outages = Outages(settings)
         shortages = Shortages(settings)
         self.settings = settings
@@ -40,8 +42,7 @@ struct NodeTroubles: Sendable {
 
     var nextDeadline: Instant? {
         earliest(
-            pauses.nextEnd, steadyTimers.next, trustTimers.next, rejoinTimers.next, outages.nextDeadline,
-            unstable.nextDeadline,
+            pauses.nextEnd, timers.next, rejoinTimers.next, outages.nextDeadline, unstable.nextDeadline,
             shortages.nextDeadline)
     }
 
@@ -50,7 +51,9 @@ struct NodeTroubles: Sendable {
     mutating func change(_ settings: IncidentSettings, at now: Instant) {
         self.settings = settings
         fleet.change(domainNames: settings.domains)
-        outages.change(settings, in: &fleet)
+        fleet.alerts.waits = settings.waits
+        for slot in fleet.alerts.clocks.keys.sorted() { setTimer(of: slot, at: now) }
+        outages.settings = settings
         outages.table.changed.formUnion(outages.table.outages.keys)
         shortages.change(settings)
         for slot in replacements.replaced.filter(settings.isReplaceable).compactMap({ fleet.slots[$0] }).sorted() {
@@ -71,12 +74,14 @@ struct NodeTroubles: Sendable {
             setDropped(NodeVerdict(identity, .suspected, since: moment.time, cause: cause, labels: labels), at: now)
         }
         while let node = pauses.popEnded(at: now) { resume(node, at: now) }
-        while let node = trustTimers.popDue(at: now) { applyDeferredTrust(in: node, at: now) }
-        while let slot = steadyTimers.popDue(at: now) { noteSteadiness(of: slot, at: now) }
+        while let slot = timers.popDue(at: now) { examine(slot, at: moment) }
         for pair in replacements.match(in: fleet) where settings.isReplaceable(fleet[pair.dead].identity) {
             replace(pair, at: now)
         }
-        for slot in outages.advance(to: moment, in: &fleet) { unstable.remove(slot, .merged, in: fleet) }
+        let placement = outages.advance(to: now, in: &fleet)
+        for slot in placement.waiting { awaitNextChange(of: slot, at: now) }
+        for slot in placement.blocked { timers[slot] = now + Self.retryInterval }
+        for slot in placement.joined { noteOpening(of: slot, at: now) }
         unstable.advance(to: now, in: fleet)
         shortages.advance(to: now)
     }
@@ -105,115 +110,87 @@ struct NodeTroubles: Sendable {
             if verdict.verdict == .suspected, settings.isReplaceable(verdict.node) { return }
             if verdict.isTrust || verdict.verdict == .left { replacements.replaced.remove(verdict.node) }
         }
-        if let due = timeToCount(verdict, at: now) {
-            noteWatched(verdict.node)
-            deferredTrust[verdict.node] = verdict
-            trustTimers[verdict.node] = due == Self.afterNextSuccess ? nil : due
-        } else {
-            apply(
-                verdict, followsFirstLevel: followsFirstLevel,
-                endReason: verdict.isRetraction ? .reconfigured : endReason, at: now)
-        }
-    }
-
-    /// Goes through a suspicion that is over, unless the node was paused at its end, or has been since.
-    mutating func set(
-        past suspicion: NodeVerdict, endedBy trust: NodeVerdict, followsFirstLevel: Bool, at moment: Moment
-    ) {
-        let (node, now) = (suspicion.node, moment.now)
-        guard let slot = fleet.slots[node], !fleet[slot].isSuspected, pauses[node] == nil,
-            fleet.resumptions[slot].map({ $0 < moment.instant(of: trust.since) }) ?? true
-        else { return }
-        // As if it had come to light at its end.
-        var suspicion = suspicion
-        suspicion.lateness = Duration(
-            bounding: trust.since.unixNanoseconds.subtractingSaturated(suspicion.since.unixNanoseconds).seconds)
-        set(suspicion, followsFirstLevel: followsFirstLevel, at: now)
-        deferredTrust[node] = trust
-        trustTimers[node] = timeToCount(trust, at: now).flatMap { $0 == Self.afterNextSuccess ? nil : $0 } ?? now
-    }
-
-    private mutating func apply(
-        _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason, at now: Instant
-    ) {
-        let identity = verdict.node
         guard verdict.verdict != .forgotten else {
             // Only an operator forgets a node without a cause.
-            return verdict.cause == nil ? forget(identity, at: now) : drop(identity, at: now)
+            return verdict.cause == nil ? forget(verdict.node, at: now) : drop(verdict.node, at: now)
         }
-        noteWatched(identity)
-        let slot = fleet.slot(for: identity)
+        noteWatched(verdict.node)
+        let slot = fleet.slot(for: verdict.node)
         let before = fleet[slot]
-        let isSuspected = verdict.verdict == .suspected
-        let isPaused = pauses[identity] != nil
-        if isSuspected { fleet.noteFailure(of: slot, verdict) }
-        if isSuspected, !before.isSuspected, !isPaused {
-            fleet.flapping[slot, default: Flapping(at: now)].fail(
-                at: now, isReplaceable: settings.isReplaceable(identity))
+        let isPaused = pauses[verdict.node] != nil
+        if verdict.verdict == .suspected {
+            fleet.noteFailure(of: slot, verdict)
+            noteSuspicion(verdict, of: slot, at: now)
+            if !before.isSuspected, !isPaused { countFailure(of: slot, at: now) }
+            if !before.isDown { outages.noteSuspicion(of: slot) }
         }
-        if !isSuspected, before.isSuspected { fleet.flapping[slot]?.recover(at: now) }
-
-        let isBackAndFlapping =
-            before.isDown && !isSuspected && verdict.verdict != .left && fleet.isFlapping(slot, at: now)
-        let awaitsSteadiness = isBackAndFlapping && outages.contains(slot) && !isPaused
-        if before.isDown, !isSuspected, !awaitsSteadiness {
-            outages.clear(slot, verdict.verdict == .left ? .left : endReason, in: &fleet, at: now)
-        }
+        let reason = verdict.isRetraction ? .reconfigured : endReason
+        if verdict.verdict == .left, before.isDown { endTrouble(of: slot, .left, at: now) }
         fleet.change(slot, at: now) { node in
-            node.adopt(verdict, awaitsSteadiness: awaitsSteadiness)
+            node.adopt(verdict)
             node.followsFirstLevel = followsFirstLevel
             node.isPaused = isPaused
             node.isBackInPause = isPaused && (before.isDown || before.isBackInPause)
+        }
+        if verdict.isTrust, before.isSuspected {
+            fleet.change(slot, at: now) { $0.endReason = reason }
+            if verdict.isRetraction { endTrouble(of: slot, reason, at: now) }
+            noteTrust(verdict, in: slot, at: now)
+            followReturn(of: slot, at: now)
         }
         replacements.note(verdict, on: slot, before: before, in: fleet)
         if fleet[slot].isHeard, !before.isHeard || before.labels != fleet[slot].labels {
             outages.noteNewcomer(slot, in: fleet)
         }
-        if isSuspected, !before.isDown {
-            // The incident of an unstable node covers its next suspicion too, until that is more than another flap.
-            let minDelay = unstable.contains(slot) ? fleet.flapping[slot]?.steadyTime : nil
-            outages.suspect(slot, verdict, minDelay: minDelay ?? .zero, in: &fleet, at: now)
-            if fleet.isFlapping(slot, at: now) { outages.joinOpenOutage(slot, in: fleet, at: now) }
-        }
-        if isBackAndFlapping, !awaitsSteadiness, !isPaused {
-            unstable.insert(slot, under: settings, in: fleet, at: now)
-        }
         if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
-        noteChange(of: slot)
+        noteChange(of: slot, at: now)
     }
 
-    /// When trust in a suspected node ends its trouble; nil if the verdict counts at once.
-    private func timeToCount(_ verdict: NodeVerdict, at now: Instant) -> Instant? {
-        guard verdict.isTrust, !verdict.isRetraction, let slot = fleet.slots[verdict.node], fleet[slot].isSuspected
-        else { return nil }
-        if let run = verdict.run, let failed = fleet.failedRuns[slot] {
-            return endOfTrouble(ofJob: slot, after: failed, trust: verdict, run: run, at: now)
+    /// Goes through a suspicion of a job that is over, unless the job was paused at its end, or has been since.
+    mutating func set(
+        past suspicion: NodeVerdict, endedBy trust: NodeVerdict, followsFirstLevel: Bool, at moment: Moment
+    ) {
+        guard let slot = fleet.slots[suspicion.node], !fleet[slot].isSuspected, pauses[suspicion.node] == nil,
+            fleet.resumptions[slot].map({ $0 < moment.instant(of: trust.since) }) ?? true
+        else { return }
+        set(suspicion, followsFirstLevel: followsFirstLevel, at: moment.now)
+        noteSuccess(of: suspicion.node, time: nil, at: moment.now)
+        set(trust, followsFirstLevel: false, at: moment.now)
+    }
+
+    /// The node is no longer down. If it flaps, it is unstable from now on.
+    mutating func endTrouble(of slot: Slot, _ reason: Incident.EndReason, at now: Instant) {
+        let heardAt = min(now, fleet[clock: slot]?.backAt ?? now)
+        fleet.flapping[slot]?.recover(at: now)
+        outages.clear(slot, reason, heardAt: heardAt, in: &fleet, at: now)
+        fleet.change(slot, at: now) { node in
+            node.phase = .up
+            node.cause = nil
+            node.carrier = nil
         }
-        if fleet[slot].isBackFromCrash { return endOfCrash(countingFrom: trustTimers[verdict.node], at: now) }
-        // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
-        // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
-        guard verdict.cause == Evidence.Cause.restored.rawValue else { return nil }
-        return trustTimers[verdict.node] ?? now + verdict.timeout + IncidentTiming.together.upperBound
+        if reason != .left, !fleet[slot].isPaused { warnIfFlapping(slot, at: now) }
     }
 
-    private mutating func applyDeferredTrust(in node: NodeIdentity, at now: Instant) {
-        guard var trust = deferredTrust[node] else { return }
-        trust.cause = nil
-        let endReason = self[node]?.isBackFromCrash == true ? .recovered : trust.deferredEndReason
-        apply(trust, followsFirstLevel: false, endReason: endReason, at: now)
+    private mutating func countFailure(of slot: Slot, at now: Instant) {
+        let isReplaceable = settings.isReplaceable(fleet[slot].identity)
+        fleet.flapping[slot, default: Flapping(at: now)].fail(at: now, isReplaceable: isReplaceable)
+    }
+
+    /// A node gets no warning while an outage explains its trouble.
+    private mutating func warnIfFlapping(_ slot: Slot, at now: Instant) {
+        guard fleet.isFlapping(slot, at: now), !outages.explains(slot, in: fleet) else { return }
+        unstable.insert(slot, under: settings, in: fleet, at: now)
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {
-        guard dropped.count > 0 || !deferredTrust.isEmpty || rejoinTimers.count > 0 else { return }
+        guard dropped.count > 0 || rejoinTimers.count > 0 else { return }
         rejoinTimers[identity] = nil
         if dropped[identity] != nil { droppedRevision += 1 }
         dropped[identity] = nil
-        deferredTrust[identity] = nil
-        trustTimers[identity] = nil
     }
 
-    private mutating func noteChange(of slot: Slot) {
-        if let series = fleet.flapping[slot] { steadyTimers[slot] = series.steadyAt }
+    mutating func noteChange(of slot: Slot, at now: Instant) {
+        setTimer(of: slot, at: now)
         outages.noteChange(of: slot)
         unstable.noteChange(of: slot)
         shortages.noteChange(in: fleet[slot].identity.group)
@@ -226,10 +203,18 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity], fleet[slot].isDown || unstable.contains(slot) || timeToRejoin != nil
         else { return forget(identity, at: now) }
         noteWatched(identity)
+        if fleet[slot].isSuspected { fleet[clock: slot]?.noteRelapse() }
         rejoinTimers[identity] = timeToRejoin.map { now + $0 }
         dropped[identity] = now
         droppedRevision += 1
         if dropped.count > Self.maxDropped, let oldest = dropped.popDue(at: now) { forget(oldest, at: now) }
+    }
+
+    /// A node that the detector has dropped is followed only for as long as it is in trouble, or may still rejoin.
+    mutating func forgetIfOnlyDropped(_ slot: Slot, at now: Instant) {
+        let identity = fleet[slot].identity
+        guard dropped.count > 0, dropped[identity] != nil, rejoinTimers[identity] == nil else { return }
+        if !fleet[slot].isDown, !fleet.isFlapping(slot, at: now) { forget(identity, at: now) }
     }
 
     /// Counts a node as down that no detector watches.
@@ -248,11 +233,12 @@ struct NodeTroubles: Sendable {
         noteWatched(identity)
         replacements.forget(identity, at: now)
         pauses.remove(identity)
+        evidenceOfFirstLevel[identity] = nil
         guard let slot = fleet.slots[identity] else { return }
-        outages.clear(slot, reason, in: &fleet, at: now)
+        outages.clear(slot, reason, heardAt: now, in: &fleet, at: now)
         unstable.remove(slot, reason, in: fleet)
         shortages.noteChange(in: identity.group)
-        steadyTimers[slot] = nil
+        timers[slot] = nil
         fleet.remove(slot)
     }
 
@@ -264,7 +250,7 @@ struct NodeTroubles: Sendable {
             if series.isFlapping(at: now), !outages.contains(successor) {
                 unstable.insertSuccessor(successor, in: fleet)
             }
-            noteChange(of: successor)
+            noteChange(of: successor, at: now)
         }
         retire(pair.dead, at: now)
     }
@@ -284,7 +270,10 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
         fleet.change(slot, at: moment.now) { $0.failure = reason }
         fleet.failedRuns[slot]?.noteFurtherFailure(reason, output: output, at: moment.time)
-        noteChange(of: slot)
+        if fleet[clock: slot]?.isConcerned(byNoticeAt: fleet.alerts.instant(of: moment.time, at: moment.now)) == true {
+            fleet[clock: slot]?.noteFurtherFailedRun()
+        }
+        noteChange(of: slot, at: moment.now)
     }
 
     /// Ends the trouble of a job that is trusted already, or lets its next trust end it.
@@ -293,56 +282,79 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity], var failed = fleet.failedRuns[slot] else { return }
         failed.noteSuccess(at: time ?? failed.time)
         fleet.failedRuns[slot] = failed
-        if failed.isFollowedBySuccess, trustTimers[identity] == nil { applyDeferredTrust(in: identity, at: now) }
+        if failed.isFollowedBySuccess, fleet[clock: slot]?.backAt == nil { confirmTrust(in: slot, at: now) }
+    }
+
+    /// There is a sign of life of a node whose trust has been none.
+    private mutating func confirmTrust(in slot: Slot, at now: Instant) {
+        guard fleet[slot].isTrusted, fleet[slot].isSuspected else { return }
+        fleet.change(slot, at: now) { $0.endReason = .recovered }
+        noteReturn(of: slot, at: now)
+        followReturn(of: slot, at: now)
+        noteChange(of: slot, at: now)
     }
 
     // MARK: Flapping
 
     /// A node that is back before its timeout has failed too, unless its restart was planned.
-    mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], at now: Instant) {
+    mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], at moment: Moment) {
         guard let slot = fleet.slots[identity] else { return }
-        if let trust = deferredTrust[identity] {
-            set(
-                NodeVerdict(identity, trust.verdict, since: trust.since, labels: labels), followsFirstLevel: false,
-                at: now)
+        let now = moment.now
+        let instant = fleet.alerts.instant(of: moment.time, at: now)
+        let wasSuspected = fleet[slot].isSuspected
+        if wasSuspected, fleet[clock: slot]?.isConcerned(byNoticeAt: instant) == true {
+            fleet[clock: slot]?.noteRestart(at: instant)
         }
+        confirmTrust(in: slot, at: now)
         let node = fleet[slot]
         if node.isHeard { relabel(identity, labels, at: now) }
+        defer { setTimer(of: slot, at: now) }
         guard node.verdict != .left, node.cause != .notBack, !node.isPaused else { return }
         // A suspicion has been counted already.
-        if node.isHeard {
+        if !wasSuspected {
             // This restart has reported no cause, and that of an earlier one would mislead.
             fleet.change(slot, at: now) { $0.failure = nil }
-            fleet.flapping[slot, default: Flapping(at: now)].fail(
-                at: now, isReplaceable: settings.isReplaceable(identity))
+            countFailure(of: slot, at: now)
             fleet.flapping[slot]?.recover(at: now)
         }
-        guard fleet.isFlapping(slot, at: now) else { return }
-        unstable.noteRestart(of: slot)
-        if !node.isDown { unstable.insert(slot, under: settings, in: fleet, at: now) }
-        steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
+        if fleet.isFlapping(slot, at: now) { unstable.noteRestart(of: slot) }
+        if !node.isDown { warnIfFlapping(slot, at: now) }
     }
 
-    /// The detector's `damping` will not trust the node for a while. The notice may come before or after its suspicion.
-    mutating func noteDamping(of identity: NodeIdentity, at now: Instant) {
-        guard let slot = fleet.slots[identity] else { return }
+    /// The detector will not trust the node for a while. The notice may come before or after its suspicion.
+    mutating func noteWithheldTrust(in identity: NodeIdentity, at now: Instant) {
+        guard let slot = fleet.slots[identity], !outages.contains(slot) else { return }
         if fleet.flapping[slot]?.isOver(at: now) ?? true { fleet.flapping[slot] = Flapping(at: now) }
-        fleet.flapping[slot]?.noteDamping()
-        if !outages.contains(slot) { unstable.insert(slot, under: settings, in: fleet, at: now) }
-        outages.delay(slot, by: Flapping.steadyTimes.upperBound)
-        noteChange(of: slot)
+        fleet.flapping[slot]?.noteWithheldTrust(at: now)
+        unstable.insert(slot, under: settings, in: fleet, at: now)
+        noteChange(of: slot, at: now)
     }
 
-    /// A node that flapped has stayed up, or has stayed down.
-    private mutating func noteSteadiness(of slot: Slot, at now: Instant) {
-        guard !fleet[slot].isSuspected else { return outages.noteChange(of: slot) }
-        unstable.noteSteadiness(of: slot, in: fleet)
-        if fleet[slot].isAwaitingSteadiness {
-            outages.clear(slot, .recovered, in: &fleet, at: now)
-            fleet.change(slot, at: now) { $0.isAwaitingSteadiness = false }
+    /// Heartbeats arrive, and only `damping` or `trust_again_after` keeps the node suspected. If that lasts, the node is unstable.
+    mutating func noteHeartbeats(of identity: NodeIdentity, at time: Timestamp, validFor span: Duration, _ now: Instant) {
+        guard let slot = fleet.slots[identity], fleet[slot].verdict == .suspected else { return }
+        let instant = fleet.alerts.instant(of: time, at: now)
+        guard now < instant + span, fleet[clock: slot]?.began ?? instant <= instant else { return }
+        if fleet[slot].isSuspected {
+            noteReturn(of: slot, at: instant)
+            followReturn(of: slot, at: now)
+        } else if !fleet[slot].isPaused {
+            noteWithheldTrust(in: identity, at: now)
         }
-        let identity = fleet[slot].identity
-        if dropped[identity] != nil, rejoinTimers[identity] == nil { forget(identity, at: now) }
+        fleet.change(slot, at: now) { $0.heardUntil = instant + span }
+        noteChange(of: slot, at: now)
+    }
+
+    /// Such a node is no longer heard. That is a new suspicion.
+    mutating func noteRenewedSilence(of identity: NodeIdentity, after silence: Duration, at time: Timestamp, _ now: Instant) {
+        guard let node = self[identity], node.heardUntil != nil else { return }
+        var suspicion = NodeVerdict(identity, .suspected, since: time, labels: node.labels)
+        suspicion.silence = silence
+        suspicion.lastHeard = time.earlier(by: silence)
+        if silence > .zero { suspicion.grounds = SuspicionGrounds(silence: silence.nanoseconds) }
+        let isDropped = dropped[identity] != nil
+        set(suspicion, followsFirstLevel: node.followsFirstLevel, at: now)
+        if isDropped { drop(identity, at: now) }
     }
 
     // MARK: Labels and pauses
@@ -351,11 +363,11 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity], fleet[slot].labels != labels else { return }
         fleet.change(slot, at: now) { $0.labels = labels }
         if fleet[slot].isHeard { outages.noteNewcomer(slot, in: fleet) }
-        noteChange(of: slot)
+        noteChange(of: slot, at: now)
     }
 
     mutating func pause(_ identity: NodeIdentity, _ pause: Incident.Pause, at moment: Moment) {
-        fleet.silences.noteKnownCause(of: identity)
+        if let slot = fleet.slots[identity] { fleet[clock: slot]?.noteUntypical() }
         if pauses.set(pause, of: identity, at: moment) { notePause(of: identity, at: moment.now) }
     }
 
@@ -375,7 +387,7 @@ struct NodeTroubles: Sendable {
                 node.isBackInPause = false
             }
         }
-        noteChange(of: slot)
+        noteChange(of: slot, at: now)
     }
 
     /// Replaces the pauses of all nodes that the detector watches.
@@ -392,14 +404,18 @@ struct NodeTroubles: Sendable {
         guard isDown || !fleet[slot].isDown else { return slot }
         var verdict = saved.verdict
         verdict.verdict = isDown ? .suspected : .learning
-        fleet.change(slot, at: moment.now) { $0.adopt(verdict, awaitsSteadiness: false) }
         if isDown {
+            let began = fleet.alerts.instant(of: verdict.since, at: moment.now)
+            let lastHeard = began - (saved.onset?.silence ?? AlertWaits.longestStall)
+            fleet[clock: slot] = AlertClock(began: began, knownAt: began, lastHeard: lastHeard)
+            fleet[clock: slot]?.noteOpening(at: began)
             fleet.onsets[slot] = saved.onset
             fleet.failedRuns[slot] = saved.failedRun
         }
+        fleet.change(slot, at: moment.now) { $0.adopt(verdict) }
         fleet.flapping[slot] = Flapping(
             failures: saved.failures, longestPhase: saved.longestPhase, isFailing: isDown, at: moment.now)
-        steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
+        setTimer(of: slot, at: moment.now)
         if let kept = saved.pause { pause(verdict.node, kept, at: moment) }
         return slot
     }

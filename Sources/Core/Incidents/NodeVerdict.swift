@@ -34,9 +34,16 @@ package struct NodeVerdict: Hashable, Sendable {
     package var isFirstTrust = false
     /// The time that the gaps behind the verdict cover. The node is at least that old.
     var learnedSpan = Duration.zero
-    /// Nil unless the verdict is a suspicion with its evidence.
-    var suspicion: PastSuspicion?
+    /// For how long a hold has delayed the transition.
+    private var held = Duration.zero
+    /// What a suspicion rests on. Without its evidence, it counts as more than mere silence.
+    var grounds = SuspicionGrounds.conclusive
+    /// The process that the verdict is about; nil if that is unknown.
+    var sender: SuspicionChange.Sender?
+    /// Whether it is that of a detector that has lost its cluster.
+    var isLocal = false
 
+    var suspectedAt: Timestamp { Timestamp(unixNanoseconds: since.unixNanoseconds.addingSaturated(held.nanoseconds)) }
     var isJob: Bool { run != nil }
     /// Whether a new setting has ended the suspicion.
     var isRetraction: Bool { cause == Evidence.Cause.reconfigured.rawValue }
@@ -75,7 +82,11 @@ package struct NodeVerdict: Hashable, Sendable {
         learnedSpan = Duration(bounding: Double(transition.samples) * (transition.expectedSeconds ?? 0))
         timeout = Duration(bounding: transition.threshold.seconds)
         lastHeard = transition.place.at.earlier(by: silence)
-        suspicion = SuspicionChange(transition).flatMap { PastSuspicion($0, at: transition.place.at.unixNanoseconds) }
+        self.held = held
+        if case .began(_, _, let stated) = SuspicionChange(transition) { grounds = stated }
+        if verdict == .suspected, transition.graceSeconds == 0 { cause = Evidence.Cause.connectionClosed.rawValue }
+        sender = SuspicionChange.Sender(incarnation: transition.incarnation, life: transition.life, missing: 0)
+        isLocal = transition.scope == .local
         guard transition.isJob || transition.run != nil else { return }
         run = transition.run ?? runOfEarlierVersion(at: transition.place.at)
         // A start and a reported failure show that the job's machine was up.

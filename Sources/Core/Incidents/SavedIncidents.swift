@@ -167,7 +167,7 @@ extension NodeTroubles {
         var outage = Outage(cause, since: open.onset ?? open.incident.began, at: moment.now)
         // The carrier counts as silent until the detector says otherwise.
         let carrier = open.hasLostCause ? nil : cause.carrier
-        if let carrier { note(carrier, isSilent: true) }
+        if let carrier { note(carrier, isSilent: true, at: moment.now) }
         for var node in open.nodes {
             node.verdict.carrier = carrier?.description
             outage.members.insert(restore(node, isDown: true, at: moment))
@@ -179,7 +179,9 @@ extension NodeTroubles {
         for slot in outage.members.sorted() where fleet.failedRuns[slot] == nil {
             replacements.noteDeath(of: slot, lastHeard: time, appeared: time, in: fleet)
         }
-        return outages.restore(outage, in: fleet, at: moment)
+        guard outages.restore(outage, in: fleet) else { return false }
+        for slot in outage.members.sorted() { noteOpening(of: slot, at: moment.now) }
+        return true
     }
 }
 

@@ -70,7 +70,7 @@ struct Shortages: Sendable {
         }
         let missing = fleet.chronological(group.slots.filter { !fleet[$0].isHeard }).reversed()
         let awaited =
-            hasIncident ? [] : missing.compactMap { fleet.probeWaits.wait(for: $0, dueAt: due, at: moment.now) }
+            hasIncident ? [] : missing.compactMap { fleet.awaitProbe(of: $0, after: due, at: moment.now) }
         if let end = awaited.first {
             dueTimers[name] = end
             return nil

@@ -13,7 +13,7 @@ package struct PastSuspicion: Hashable, Sendable {
         let ending: Ending
     }
     package private(set) var start: Int64
-    let sender: SuspicionChange.Sender
+    package let sender: SuspicionChange.Sender
     /// Nil if a longer timeout would not have delayed it.
     let timeout: Float?
     package private(set) var grounds: SuspicionGrounds
@@ -44,20 +44,10 @@ package struct PastSuspicion: Hashable, Sendable {
         case .heard(let new, let wasSentInTime) where new.isSameLife(as: sender):
             let hasLosses = Int64(new.missing) - Int64(sender.missing) > 1
             finish(.returned(wasSentInTime: wasSentInTime ?? hasLosses), at: time)
-        case .heard:
-            noteRestart()
-            finish(.restarted, at: time)
+        case .heard: finish(.restarted, at: time)
         case .closed: finish(.closed, at: time)
         }
     }
-
-    /// A new process proves that the silence was a crash from its beginning.
-    package mutating func noteRestart() { grounds.noteEvidence(atSilence: 0) }
-
-    package mutating func noteKnownCause() { grounds.noteKnownCause() }
-
-    /// Enough other nodes are down too, so the silence is the failure of their domain.
-    mutating func noteFailedDomain() { grounds = .conclusive }
 
     private mutating func finish(_ ending: Ending, at time: Int64) {
         end = End(duration: Float(max(0, time.subtractingSaturated(start).seconds)), ending: ending)
@@ -65,20 +55,25 @@ package struct PastSuspicion: Hashable, Sendable {
 
     // MARK: What follows from it
 
-    package var isOver: Bool { end != nil }
-    package var isRestart: Bool { end?.ending == .restarted }
+    var isOver: Bool { end != nil }
+    var isRestart: Bool { end?.ending == .restarted }
 
-    package func silence(at time: Int64) -> Int64 {
+    private func silence(at time: Int64) -> Int64 {
         grounds.silence.addingSaturated(max(0, time.subtractingSaturated(start)))
     }
 
     /// When it ended; nil while it lasts.
     var endTime: Int64? { end.map { start.addingSaturated(Int64(saturating: Double($0.duration) * 1e9)) } }
 
-    /// Whether it shows that nodes of its group stall: the same process came back by itself, within a minute of mere silence.
-    package var lengthensWaits: Bool {
-        guard case .returned = end?.ending, let endTime, !grounds.hasKnownCause else { return false }
-        return silence(at: endTime) <= grounds.longestExcusedSilence
+    /// The clock of an observer that has learned of each event at once.
+    func clock(debt: SilenceDebt) -> AlertClock {
+        let began = Instant(nanoseconds: start)
+        var clock = grounds.clock(began: began, knownAt: began, debt: debt)
+        guard let endTime else { return clock }
+        if isRestart { clock.noteRestart(at: Instant(nanoseconds: endTime)) }
+        if end?.ending == .closed { clock.noteUntypical() }
+        clock.noteReturn(at: Instant(nanoseconds: endTime))
+        return clock
     }
 
     /// Nil unless the node outlasted its timeout, and came back by itself.
@@ -107,4 +102,36 @@ struct Stall {
     let start: Double
     let length: Double
     let wasSentInTime: Bool
+}
+
+/// What a suspicion rests on. Both times are lengths of the node's silence, in nanoseconds.
+package struct SuspicionGrounds: Hashable, Sendable {
+    /// The silence when the suspicion began.
+    package var silence: Int64
+    /// The silence from which on more speaks against the node, such as its closed connection. It is `.max` while nothing does.
+    private var silenceAtEvidence = Int64.max
+
+    /// The grounds of a suspicion by timeout.
+    package init(silence: Int64) { self.silence = silence }
+
+    /// The grounds of a suspicion with any other cause.
+    package static let conclusive: SuspicionGrounds = {
+        var grounds = SuspicionGrounds(silence: 0)
+        grounds.noteEvidence(atSilence: 0)
+        return grounds
+    }()
+
+    mutating func noteEvidence(atSilence silence: Int64) { silenceAtEvidence = min(silenceAtEvidence, silence) }
+
+    /// Nil if only silence speaks against the node.
+    package func timeOfEvidence(ifBegunAt began: Instant) -> Instant? {
+        silenceAtEvidence == .max ? nil : began + .nanoseconds(silenceAtEvidence.subtractingSaturated(silence))
+    }
+
+    package func clock(began: Instant, knownAt: Instant, debt: SilenceDebt, isJob: Bool = false) -> AlertClock {
+        var clock = AlertClock(
+            began: began, knownAt: knownAt, lastHeard: began - .nanoseconds(silence), debt: debt, isJob: isJob)
+        if let instant = timeOfEvidence(ifBegunAt: began) { clock.noteEvidence(at: instant) }
+        return clock
+    }
 }

@@ -17,7 +17,7 @@ package enum SuspicionChange: Hashable, Sendable {
             self.missing = UInt32(clamping: missing)
         }
 
-        func isSameLife(as other: Sender) -> Bool { incarnation == other.incarnation && life == other.life }
+        package func isSameLife(as other: Sender) -> Bool { incarnation == other.incarnation && life == other.life }
     }
     /// - timeout: The silence after which the node was suspected; nil if a longer timeout would not have changed that.
     case began(Sender, timeout: Float?, SuspicionGrounds)
@@ -35,14 +35,8 @@ package enum SuspicionChange: Hashable, Sendable {
         let wasHeld: Bool
         let silence: Double
         let timeout: Double?
-        /// For how long the suspicion has waited for other observers.
-        let inquiry: Double?
         let graceLeft: Double?
     }
-
-    /// A pause, a hold, and the detector's own trouble all stop a node's clock. So a silence that has outlasted its timeout by
-    /// more than this factor had such a cause.
-    private static let maxDelayWithoutCause = 1.1
 
     /// Nil for other transitions.
     package init?(_ transition: Transition) {
@@ -52,7 +46,7 @@ package enum SuspicionChange: Hashable, Sendable {
             let facts = Suspecting(
                 cause: evidence.cause?.rawValue, isJob: transition.run != nil, wasHeld: evidence.hold != nil,
                 silence: evidence.silence.seconds, timeout: evidence.timeout?.seconds,
-                inquiry: evidence.peers?.delay.seconds, graceLeft: evidence.graceLeft?.seconds)
+                graceLeft: evidence.graceLeft?.seconds)
             self.init(suspecting: sender, facts)
         } else {
             guard transition.from == .suspected else { return nil }
@@ -69,7 +63,7 @@ package enum SuspicionChange: Hashable, Sendable {
             let facts = Suspecting(
                 cause: message.cause, isJob: message.isJob, wasHeld: message.hold != nil,
                 silence: message.silenceSeconds, timeout: message.threshold.seconds,
-                inquiry: message.peers?.delaySeconds, graceLeft: message.graceSeconds)
+                graceLeft: message.graceSeconds)
             self.init(suspecting: sender, facts)
         } else {
             guard message.from == .suspected else { return nil }
@@ -100,19 +94,10 @@ package enum SuspicionChange: Hashable, Sendable {
         guard facts.cause != Evidence.Cause.restored.rawValue else { return nil }
         let isByTimeout = facts.cause == nil || facts.cause == Evidence.Cause.timeout.rawValue
         let timeout = facts.wasHeld ? facts.silence : facts.timeout
-        self = .began(
-            sender, timeout: isByTimeout ? timeout.map { Float(Self.bounded($0)) } : nil,
-            isByTimeout && !facts.isJob ? Self.grounds(ofSilence: facts) : .conclusive)
-    }
-
-    private static func grounds(ofSilence facts: Suspecting) -> SuspicionGrounds {
-        var grounds = SuspicionGrounds(silence: nanoseconds(facts.silence))
-        if let grace = facts.graceLeft { grounds.noteEvidence(atSilence: grounds.silence + nanoseconds(grace)) }
-        let ownSilence = facts.silence - (facts.inquiry ?? 0)
-        if facts.wasHeld || ownSilence > maxDelayWithoutCause * (facts.timeout ?? .infinity) {
-            grounds.noteKnownCause()
-        }
-        return grounds
+        var grounds = SuspicionGrounds(silence: Self.nanoseconds(facts.silence))
+        if !isByTimeout || facts.isJob { grounds.noteEvidence(atSilence: 0) }
+        if let grace = facts.graceLeft { grounds.noteEvidence(atSilence: grounds.silence + Self.nanoseconds(grace)) }
+        self = .began(sender, timeout: isByTimeout ? timeout.map { Float(Self.bounded($0)) } : nil, grounds)
     }
 
     private init(_ sender: Sender, becoming verdict: Verdict, silence: Double, senderLate: Double?) {

@@ -50,7 +50,7 @@ package struct SuspicionLog: Sendable {
     }
 
     package mutating func forget(_ node: NodeIdentity) {
-        keepStalls(among: nodes.removeValue(forKey: node) ?? [], of: node.group)
+        keepStalls(among: nodes.removeValue(forKey: node) ?? [], of: node)
         dropped[node] = nil
     }
 
@@ -59,9 +59,9 @@ package struct SuspicionLog: Sendable {
         earlierStalls[group, default: EarlierStalls(endingAt: time)].insert(endingAt: time)
     }
 
-    private mutating func keepStalls(among suspicions: some Sequence<PastSuspicion>, of group: String) {
-        for suspicion in suspicions where suspicion.lengthensWaits {
-            if let end = suspicion.endTime { noteEarlierStall(inGroup: group, endingAt: end) }
+    private mutating func keepStalls(among suspicions: [PastSuspicion], of node: NodeIdentity) {
+        for end in PastAlerts.endsOfStalls(among: suspicions, of: node, under: waits) {
+            noteEarlierStall(inGroup: node.group, endingAt: end)
         }
     }
 
@@ -80,7 +80,7 @@ package struct SuspicionLog: Sendable {
             let costs = alerts.costs(of: [node: 0], in: .min...last.start)
             dropped[node, default: PolicyCosts(alerts: 0)].suspicions += costs.suspicions
             dropped[node]?.alerts? += costs.alerts ?? 0
-            keepStalls(among: old, of: node.group)
+            keepStalls(among: Array(old), of: node)
             nodes[node] = Array(all[old.endIndex...])
         }
         let oldest = time.subtractingSaturated(AlertWaits.stallMemory.nanoseconds)
@@ -103,6 +103,13 @@ package struct SuspicionLog: Sendable {
         }
         if !causesAlerts { costs.alerts = nil }
         return costs
+    }
+
+    /// In the order of time, and without those of suspicions that were dropped.
+    package func alerts(at now: Int64, where isCounted: (NodeIdentity) -> Bool) -> [PastAlert] {
+        let counted = nodes.filter { isCounted($0.key) }.mapValues { _ in 0.0 }
+        let alerts = PastAlerts(self, at: now).outcome(of: counted, in: .min ... .max).alerts
+        return alerts.sorted { ($0.openedAt, $0.node.description) < ($1.openedAt, $1.node.description) }
     }
 
     /// The suspicions after which the same process was never heard again, in the order of time.

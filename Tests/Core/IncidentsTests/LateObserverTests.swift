@@ -18,7 +18,7 @@ import Testing
             } else {
                 late.run(to: second + 14)
                 let shared = late.tracker.savedForOthers(at: late.now, time: late.time)
-                late.tracker = IncidentTracker(late.tracker.settings)
+                late.tracker = IncidentTracker(late.tracker.settings, at: late.now, time: late.time)
                 late.apply(.incidentsOfOthers(shared, late.time))
                 late.apply(snapshot: late.snapshot)
             }

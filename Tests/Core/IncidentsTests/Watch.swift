@@ -11,6 +11,8 @@ struct Watch {
         var incident: Incident { change.incident }
         var line: String { "\(at.notation) \(change.step.rawValue): \(incident.summary)" }
     }
+    private static let start = Timestamp(unixNanoseconds: 1_800_000_000_000_000_000)
+
     var tracker: IncidentTracker
     var messages: [Message] = []
     var labels: [String: [String: String]] = [:]
@@ -21,14 +23,14 @@ struct Watch {
 
     var lines: [String] { messages.map(\.line) }
     var opened: [Incident] { messages.filter { $0.change.step == .opened }.map(\.incident) }
-    var time: Timestamp { Timestamp(unixNanoseconds: 1_800_000_000_000_000_000 + now.nanoseconds) }
+    var time: Timestamp { Timestamp(unixNanoseconds: Self.start.unixNanoseconds + now.nanoseconds) }
     var snapshot: [NodeVerdict] { verdicts.sorted { $0.key < $1.key }.map(\.value) }
 
     /// - Parameter nodes: Labels by `group/name`. All are trusted.
     init(_ nodes: [String: [String: String]], _ configure: (inout IncidentSettings) -> Void = { _ in }) {
         var settings = IncidentSettings()
         configure(&settings)
-        tracker = IncidentTracker(settings)
+        tracker = IncidentTracker(settings, at: Instant(nanoseconds: 0), time: Self.start)
         labels = nodes
         for (name, labels) in nodes {
             verdicts[name] = NodeVerdict(identity(name), .trusted, since: time, labels: labels)

@@ -2,7 +2,15 @@ import PhiAccrual
 
 // How jobs differ from other nodes in an outage. A job shows its health only when it runs, and each job is another program.
 
+extension Fleet.Node {
+    /// A new job is another program, and no successor of one that has failed.
+    var canReplaceOrBeReplaced: Bool { !isJob }
+}
+
 extension NodeVerdict {
+    /// Whether the first level decides about the node, whichever level `incidents.level` names.
+    var countsAtFirstLevel: Bool { isJob }
+
     /// Whether a suspicion rests on a silence that can be compared with those of other nodes. A job must run often for that.
     var isSilence: Bool {
         let cause = cause.flatMap(Evidence.Cause.init)
@@ -22,19 +30,20 @@ extension Fleet {
         if self[slot].isJob { resumptions[slot] = now }
     }
 
-    /// How long a job was in trouble before its suspicion. The time of a pause does not count.
-    func timeUnnoticed(of slot: Slot, _ verdict: NodeVerdict, at now: Instant) -> Duration {
-        self[slot].isPaused ? .zero : min(verdict.lateness, resumptions[slot].map { now - $0 } ?? verdict.lateness)
+    /// The wait counts from the bad run, also if that comes to light late. The time of a pause does not count.
+    func startOfTrouble(ofJob slot: Slot, _ verdict: NodeVerdict, suspectedAt: Instant) -> Instant {
+        guard !self[slot].isPaused else { return suspectedAt }
+        return min(suspectedAt, max(suspectedAt - verdict.lateness, resumptions[slot] ?? .earliest))
     }
 
-    /// A frequent job that has failed only during a pause gets its next run first.
-    func timeForNextRun(of slot: Slot, _ verdict: NodeVerdict, at now: Instant) -> Duration {
+    /// A frequent job that has failed only during a pause gets its next run first. Nil for any other suspicion.
+    func timeForNextRun(of slot: Slot, _ verdict: NodeVerdict, at now: Instant) -> Duration? {
         guard let resumed = resumptions[slot], self[slot].isPaused || now - resumed < IncidentTiming.grace,
             let failed = verdict.run?.failed, failed < verdict.since.earlier(by: .milliseconds(250)),
             let next = verdict.run?.nextDeadline
-        else { return .zero }
+        else { return nil }
         let time = Duration.nanoseconds(next.unixNanoseconds.subtractingSaturated(verdict.since.unixNanoseconds))
-        return time <= IncidentTiming.runAfterPause ? time : .zero
+        return time <= IncidentTiming.runAfterPause ? time : nil
     }
 }
 

@@ -90,9 +90,9 @@ struct Outage: Sendable {
         }
     }
 
-    /// Whether most members are heard again, and stay only because they flap.
+    /// Whether most members are heard again, and stay because they flap.
     private func awaitsSteadiness(in fleet: Fleet) -> Bool {
-        2 * members.count { fleet[$0].isAwaitingSteadiness } > members.count
+        2 * members.count { fleet[$0].phase == .back } > members.count
     }
 
     /// The members that only wait for their return after a repair, and that its domain would not explain if it failed again.

@@ -61,7 +61,7 @@ struct OutageReport {
                 let last = fleet[root].failure.map { "; its last failure: \($0)" } ?? ""
                 return "\(identity) is flapping: \(run ?? "it keeps failing and coming back" + last)"
             }
-            if fleet[root].isBackFromCrash {
+            if fleet[root].phase == .back, fleet[clock: root]?.hasRestarted == true {
                 return "\(identity) was down: its heartbeats stopped, and it has restarted"
             }
             return "\(identity) is down: \(run ?? fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"

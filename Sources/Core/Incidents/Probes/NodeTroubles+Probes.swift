@@ -6,12 +6,11 @@ extension NodeTroubles {
     /// A probe of a suspected node has failed. An open alert keeps its words.
     mutating func noteFailedProbe(_ reason: String?, of identity: NodeIdentity, at now: Instant) {
         guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
-        fleet.probeWaits.noteFailure(of: slot, at: now)
+        fleet[clock: slot]?.noteFailedProbe(at: now)
         shortages.noteChange(in: identity.group)
         guard !outages.contains(slot) || fleet[slot].failure == nil else { return }
         fleet.change(slot, at: now) { $0.failure = reason }
-        outages.noteChange(of: slot)
-        if !outages.contains(slot) { outages.reconsiderWait(of: slot) }
+        noteChange(of: slot, at: now)
     }
 
     /// Most of a node's probes fail. The detector repeats that, so a node that is down or paused at present is not forgotten.
@@ -28,14 +27,8 @@ extension NodeTroubles {
     mutating func restoreUnstableProbes(among members: [Fleet.Slot], at now: Instant) {
         for slot in members where fleet.flapping[slot]?.steadyAt == nil {
             unstable.noteFailingProbes(of: slot, until: now + IncidentTiming.unstableProbes)
-            fleet.probeWaits.unstableRequests.append(fleet[slot].identity)
+            fleet.alerts.awaitedProbes.ofUnstable.append(fleet[slot].identity)
         }
-    }
-
-    mutating func dequeueAwaitedProbes() -> AwaitedProbes {
-        AwaitedProbes(
-            ofSuspected: exchange(&fleet.probeWaits.requests, with: []).map { fleet[$0].identity },
-            ofUnstable: exchange(&fleet.probeWaits.unstableRequests, with: []))
     }
 
     mutating func noteSteadyProbes(of identity: NodeIdentity, at now: Instant) {

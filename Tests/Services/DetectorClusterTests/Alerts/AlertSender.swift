@@ -36,7 +36,7 @@ final class AlertSender {
         let time = Timestamp(virtual: now)
         let tracker =
             try savedIncidents.map { try IncidentTracker(settings, restoring: $0, at: now, time: time) }
-            ?? IncidentTracker(settings)
+            ?? IncidentTracker(settings, at: now, time: time)
         var reconciler = Reconciler(
             receivers, restoring: try savedLedgers.map(SavedLedgers.init) ?? SavedLedgers(), seed: 1, at: now)
         reconciler.origin = Origin(scope: scope, page: nil)

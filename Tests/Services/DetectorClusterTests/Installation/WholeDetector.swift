@@ -32,7 +32,7 @@ final class WholeDetector {
     /// The notices about failed runs that it has shown.
     var failureNotices = 0
     private var folder: Folder
-    private var tracker = IncidentTracker(IncidentSettings())
+    private var tracker: IncidentTracker
     private var reconciler: Reconciler
     private let server: EtcdServer
     private var journal: ClusterJournal?
@@ -63,6 +63,7 @@ final class WholeDetector {
         reconciler = Reconciler(
             receivers, restoring: folder.ledgers, isInCluster: replicas != nil, seed: 1, at: server.now)
         availabilityLink = try AvailabilityLink()
+        tracker = IncidentTracker(IncidentSettings(), at: server.now, time: run.fleet.civilTime(of: server.now))
         self.name = name
         self.folder = folder
         self.server = server

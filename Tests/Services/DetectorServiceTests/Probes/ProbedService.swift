@@ -25,7 +25,7 @@ struct ProbedService: ~Copyable {
         var configuration = Detector.Configuration(levels: Level.standard, model: .adaptive())
         if let rules { configuration.rules = rules }
         fleet = Self.fleet(Detector(configuration), at: now)
-        tracker = IncidentTracker(settings)
+        tracker = IncidentTracker(settings, at: now, time: Timestamp(unixNanoseconds: now.nanoseconds))
         tracker.apply(.snapshot(VerdictSnapshot(of: log, firstLevel: Self.levels[0])), at: now)
     }
 

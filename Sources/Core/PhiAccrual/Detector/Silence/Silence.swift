@@ -87,6 +87,6 @@ struct Silence: Hashable, Sendable {
 }
 
 extension Instant {
-    static var earliest: Instant { Instant(nanoseconds: .min) }
-    static var never: Instant { Instant(nanoseconds: .max) }
+    package static var earliest: Instant { Instant(nanoseconds: .min) }
+    package static var never: Instant { Instant(nanoseconds: .max) }
 }
