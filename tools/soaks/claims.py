@@ -181,6 +181,19 @@ def named_jobs(run: Run) -> None:
     await_starts("cron", "a", "b")
 
 
+def failed_job(run: Run) -> None:
+    """one of two jobs fails on the leader, and the next node has both"""
+    site = Site(run)
+    site.lead("a")
+    site.await_job(1, "a", "the start")
+    site.lead("b")
+    site.lead("b", "--job=mail", "--exec=touch mailed; exec sleep 600")
+    until("the candidates", lambda: site.etcd.count(PREFIX + "candidates/") == 3)
+    site.lead("a", "--job=mail", "--exec=exit 1")
+    site.await_job(2, "b", "the failure of the other job")
+    until("the job that had failed", (run.folder / "mailed").exists)
+
+
 def other_command(run: Run) -> None:
     """a second command without a name waits on the leader"""
     site = Site(run)
@@ -226,4 +239,4 @@ def mixed(run: Run) -> None:
 
 
 main = Run(__doc__)
-main.main(twins, roles, named_jobs, *[] if main.short else [cuts, restarts, idle_leader, other_command, absence, mixed])
+main.main(twins, roles, named_jobs, failed_job, *[] if main.short else [cuts, restarts, idle_leader, other_command, absence, mixed])

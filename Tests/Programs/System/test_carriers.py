@@ -169,13 +169,18 @@ def test_a_relay_stays_silent_across_a_restart_of_its_detector_until_a_job_is_he
     relay, endpoint = relay_to(run, watcher.endpoints["heartbeats"])
     nodes = [run.start(*beat(run, f"{group}/node", "--every=500ms", "--to", endpoint)) for group in ("db", "gateway", "web")]
     await_nodes(watcher, "trusted", 3)
+    _, second_relay = relay_to(run, watcher.endpoints["heartbeats"])
+    run.start(*beat(run, "other/node", "--every=500ms", "--to", second_relay))
+    await_nodes(watcher, "trusted", 4)
     relay.kill()
     for node in nodes:
         node.kill()
-    await_message(run, "opened", "The relay or prober at 127.0.0.1 is silent")
+    name = "at 127.0.0.1 (for db/node and others)"
+    await_message(run, "opened", f"The relay or prober {name} is silent")
     watcher.program.stop()
     watcher.start()
-    assert until("a turn", lambda: silent_carriers(watcher), watcher.program)[0]["name"] == "at 127.0.0.1"
+    assert until("a turn", lambda: silent_carriers(watcher), watcher.program)[0]["name"] == name
+    until("the second relay", lambda: "other/node" in watcher.phi("status", "--state=trusted"), watcher.program)
     relay.start()
     assert run.start(*beat(run, "jobs/backup", "--once", "--every=1h", "--to", endpoint)).wait() == 0
     await_message(run, "opened", "3 nodes did not come back")

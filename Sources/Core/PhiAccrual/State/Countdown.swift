@@ -22,6 +22,8 @@ struct Countdown: Hashable, Sendable {
     var persistedAt: Instant?
     /// Through which the node was heard. If the carrier does not connect to the next run, the silence is the carrier's.
     var carrier: Carrier?
+    /// What that carrier has declared, if it had to be told from another one.
+    var declaredCarrier: Carrier?
     /// For how long that carrier had been down, in nanoseconds. For a job, the downtime of the detector has begun that much earlier.
     var outageOfCarrier: Int64 = 0
     /// How long ago that carrier was found silent; nil unless it is silent.
@@ -70,6 +72,7 @@ extension Inspector {
         countdown.wallTime = nodes.wallTimeOfJob(slot, at: now)
         if let entry = nodes.carriers.entry(of: slot), !entry.isBypassed(by: node) {
             countdown.carrier = entry.carrier
+            if entry.declared != entry.carrier { countdown.declaredCarrier = entry.declared }
             if entry.isDown, nodes.carriesHeartbeats(entry) {
                 countdown.outageOfCarrier = max(0, (now - entry.lastHeard).nanoseconds)
             }
@@ -96,6 +99,7 @@ extension Countdown: BinaryCodable {
             writer.write(carrier)
             writer.write(outageOfCarrier)
             writer.write(ageOfCarrierSilence?.nanoseconds)
+            writer.write(declaredCarrier) { $0.write($1) }
         }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -113,11 +117,13 @@ extension Countdown: BinaryCodable {
         guard reader.layout >= StateLayout.carriers, try reader.bool() else { return }
         carrier = try Carrier(from: &reader)
         outageOfCarrier = try reader.integer(in: 0...(.max))
-        if reader.layout >= StateLayout.silentCarriers {
-            ageOfCarrierSilence = try reader.optionalDuration()
-        } else if outageOfCarrier > 0, wasHeld {
+        guard reader.layout >= StateLayout.silentCarriers else {
             // The earlier layout shows a silent carrier only by the hold that it has caused.
-            ageOfCarrierSilence = .nanoseconds(outageOfCarrier)
+            if outageOfCarrier > 0, wasHeld { ageOfCarrierSilence = .nanoseconds(outageOfCarrier) }
+            declaredCarrier = carrier?.undistinguished
+            return
         }
+        ageOfCarrierSilence = try reader.optionalDuration()
+        if try reader.bool() { declaredCarrier = try Carrier(from: &reader) }
     }
 }

@@ -60,7 +60,8 @@ struct Restoration {
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
             if let carrier = countdown.carrier {
                 let foundSilentAt = countdown.ageOfCarrierSilence.map { now - $0 }
-                nodes.carriers.restore(slot, with: carrier, foundSilentAt: foundSilentAt, at: now)
+                let declared = countdown.declaredCarrier ?? carrier
+                nodes.carriers.restore(slot, with: carrier, declared: declared, foundSilentAt: foundSilentAt, at: now)
             }
             let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)

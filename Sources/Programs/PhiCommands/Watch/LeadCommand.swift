@@ -21,7 +21,7 @@ struct LeadCommand: AsyncParsableCommand {
             seconds later. If the command fails before that, 'phi lead' exits with status 1.
 
             With --node, 'phi lead' claims the token in etcd, or warns that it may not. A claimed token belongs to one start \
-            of the command, so a second 'phi lead' under the same name waits. To run several commands on the leader, give each \
+            of the command, so a second 'phi lead' for the same node and job waits. To run several commands on the leader, give each \
             its own --job. If the leader's last 'phi lead' ends, or loses etcd for ten seconds, another node leads.
 
             Example: phi lead --cluster shop --etcd http://127.0.0.1:2379 --group cron --node cron-1 --exec ./scheduler

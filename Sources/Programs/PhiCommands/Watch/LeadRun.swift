@@ -102,11 +102,11 @@ struct LeadRun {
     private func reason(toWaitFor other: Candidate) -> String {
         let remedy =
             candidate?.differsInCommand(from: other) == true
-            ? "That process has another command: to run both, give each its own --job NAME"
+            ? "That process has another command. " + Candidate.adviceOnOtherCommand
             : "Unless that process has just ended, give each machine its own --node"
         return
             "the command waits, because process \(other.pid) on \(other.host) also runs as \(other.node), and has claimed "
-            + "this token. \(remedy)"
+            + "the job. \(remedy)"
     }
 
     private mutating func start(for leader: Leader, until deadline: Instant) {

@@ -44,6 +44,9 @@ package struct Candidate: Codable, Hashable, Sendable {
         return claim
     }
 
+    package static let adviceOnOtherCommand =
+        "If one command replaces the other, stop the old process. To run both, give each its own --job NAME"
+
     /// Whether the other process is known to run another command.
     package func differsInCommand(from other: Candidate) -> Bool {
         command != nil && other.command != nil && command != other.command

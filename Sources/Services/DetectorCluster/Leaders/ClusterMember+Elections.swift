@@ -23,14 +23,16 @@ extension ClusterMember {
     }
 
     /// The revision of the write gives the leader's token. Nil while the leader is present, has a token of this epoch, has not
-    /// lost its candidates, and need not return the lead.
+    /// lost its candidates, and no other node has a better right to the lead.
     private func election(in name: GroupName, _ definition: ClusterDefinition, at now: Instant) -> Transaction? {
         guard let group = view.groups[name] else { return nil }
         if let leader = group.leader.value, let node = try? NodeIdentity(group: name.description, name: leader.node),
             group.present[node]?.revision == leader.since
         {
             if let since = waits.lostCandidates[name] { return passingOn(from: node, idleFor: now - since, definition) }
-            if let former = view.returningCandidate(in: name) { return handingOver(from: node, to: former, definition) }
+            if let successor = view.candidateForFailedJob(in: name) ?? view.returningCandidate(in: name) {
+                return handingOver(from: node, to: successor, definition)
+            }
             // A snapshot may have a leader that has died since. Its owners know, unless they are too old to renew its token.
             guard view.isOutdated(group.leader), isUp(node) || !view.isUpgraded else { return nil }
         }

@@ -29,6 +29,20 @@ extension ClusterView {
         return present.min { (presence(of: $0.node), $0.candidate.id) < (presence(of: $1.node), $1.candidate.id) }
     }
 
+    /// A candidate for a job that has failed on the leader, on a node that can run the leader's other jobs too.
+    func candidateForFailedJob(in name: GroupName) -> Successor? {
+        guard let group = groups[name], let leader = group.leader.value else { return nil }
+        let jobsByNode = Dictionary(grouping: (candidates[name] ?? [:]).values, by: \.node).mapValues {
+            Set($0.map(\.jobName))
+        }
+        let kept = jobsByNode[leader.node] ?? []
+        return firstCandidate(in: name) { candidate in
+            guard !kept.contains(candidate.jobName), let claim = group.claims[candidate.jobName] else { return false }
+            let hasFailed = group.leader.isClaimed(by: claim) && claim.value?.stopped != true
+            return hasFailed && kept.isSubset(of: jobsByNode[candidate.node] ?? [])
+        }
+    }
+
     /// A candidate on the node that has lost the lead only because it had none, if no process has claimed a job since.
     func returningCandidate(in name: GroupName) -> Successor? {
         guard let group = groups[name], !group.isClaimed, !hasCandidate(leaderOf: name),

@@ -43,18 +43,27 @@ struct IdleJobs {
         let command = job == .unnamed ? "'phi lead'" : "'phi lead --job \(job)'"
         let version = job == .unnamed ? "0.8.0" : "0.9.0"
         func sentence(because reason: String) -> String {
-            "\(subject) of group \(name) may run nowhere: \(reason), and the leader \(leader.node) has not claimed its token. "
+            "\(subject) of group \(name) may run nowhere: \(reason), and the leader \(leader.node) has not claimed it. "
                 + "Check that \(command) runs on \(leader.node), has version \(version) or later, and can write to etcd"
         }
-        if let waiting { return sentence(because: "\(waiting.node) waits") }
-        guard let lastClaim, lastClaim.stopped != true else { return nil }
-        return sentence(because: "\(command) on \(lastClaim.node) has failed or lost etcd")
-            + ". If the group no longer needs this job, run 'etcdctl del \(keys.claim(name, job: job))'"
+        let failure = lastClaim.flatMap {
+            $0.stopped == true ? nil : "\(command) on \($0.node) has failed or lost etcd"
+        }
+        if let waiting {
+            let hasFailedOnLeader = lastClaim.map(leader.isNode) == true
+            return sentence(because: (hasFailedOnLeader ? failure : nil) ?? "\(waiting.node) waits")
+        }
+        return failure.map {
+            sentence(because: $0)
+                + ". If the group no longer needs this job, run 'etcdctl del \(keys.claim(name, job: job))'"
+        }
     }
 
     private func sentence(about waiting: Candidate, waitingFor holder: Candidate) -> String {
-        "A job of group \(name) does not run: on the leader \(leader.node), 'phi lead' (process \(waiting.pid) on \(waiting.host)) "
-            + "waits for process \(holder.pid) on \(holder.host), which has another command. "
-            + "To run both, give each its own --job NAME"
+        let job = holder.job.map { " for the job \($0)" } ?? ""
+        return
+            "A command of group \(name) does not run: on the leader \(leader.node), 'phi lead' (process \(waiting.pid) on "
+            + "\(waiting.host)) waits for process \(holder.pid) on \(holder.host), which runs another command\(job). "
+            + Candidate.adviceOnOtherCommand
     }
 }

@@ -652,7 +652,7 @@ components:
       required: [kind, name]
       properties:
         kind: {enum: [relay-or-prober, gossip-agent]}
-        name: {type: string, examples: [relay-eu at 10.0.0.5]}
+        name: {type: string, examples: [at 10.0.0.5]}
     Target:
       type: object
       description: Either `node`, or a selection by the other fields

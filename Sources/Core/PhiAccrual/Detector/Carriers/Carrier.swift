@@ -12,7 +12,7 @@ package struct Carrier: Hashable, Sendable, Codable {
     }
 
     package var kind: Kind
-    /// Tells the carrier from others of its kind, such as `relay-eu at 10.0.0.5`.
+    /// Tells the carrier from others of its kind, such as `at 10.0.0.5`.
     package var name: String
 
     /// A silent carrier is established by so many nodes. The others may be slow, or may have died earlier.
@@ -36,6 +36,12 @@ package struct Carrier: Hashable, Sendable, Codable {
 
     /// An identity that tells it from other carriers with the same key and address.
     func distinguished(by node: NodeIdentity) -> Carrier { Carrier(kind, name: "\(name) (for \(node) and others)") }
+
+    /// The inverse of `distinguished`, for the layout that has stored only its result. Nil for any other carrier.
+    var undistinguished: Carrier? {
+        guard name.hasSuffix(" and others)"), let start = name.ranges(of: " (for ").last?.lowerBound else { return nil }
+        return Carrier(kind, name: String(name[..<start]))
+    }
 }
 
 extension Carrier: CustomStringConvertible, Comparable {

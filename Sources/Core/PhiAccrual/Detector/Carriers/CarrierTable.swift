@@ -100,9 +100,11 @@ struct CarrierTable: Sendable {
 
     /// The node had this carrier in an earlier run. That connection has closed with the run.
     /// - Parameter foundSilentAt: Nil unless the carrier was silent in that run.
-    mutating func restore(_ slot: Int, with carrier: Carrier, foundSilentAt: Instant?, at now: Instant) {
+    mutating func restore(
+        _ slot: Int, with carrier: Carrier, declared: Carrier, foundSilentAt: Instant?, at now: Instant
+    ) {
         remove(slot)
-        restored[carrier] = restored[carrier] ?? insert(Entry(declared: carrier, carrier: carrier, lastHeard: now))
+        restored[carrier] = restored[carrier] ?? insert(Entry(declared: declared, carrier: carrier, lastHeard: now))
         guard let number = restored[carrier] else { return }
         join(slot, number)
         if let foundSilentAt, entries[number]?.isSilent == false, hasRoomForSilence {
@@ -131,7 +133,7 @@ struct CarrierTable: Sendable {
         guard let entry = entries[number], entry.members.isEmpty else { return }
         noteClosing(of: number)
         endSilence(of: number)
-        if restored[entry.declared] == number { restored[entry.declared] = nil }
+        for name in [entry.declared, entry.carrier] where restored[name] == number { restored[name] = nil }
         numbersByDeclaration[entry.declared]?.remove(number)
         if numbers(declaredAs: entry.declared).isEmpty { numbersByDeclaration[entry.declared] = nil }
         entries[number] = nil
