@@ -4,7 +4,7 @@ docs/explanation/quality.md for these traces.
     tools/bench --alerts recordings/*.csv.gz
 
 A file NAME.truth.csv beside NAME.csv.gz lists the known outages, with the columns node, down_from_ns, and down_to_ns.
-'phi replay' says how many alerts there are, and its events say which silences were long enough. The tool fails if the two disagree.
+'phi replay' says which suspicions have alerted, and its events say how each of them has ended.
 """
 import argparse
 import codecs
@@ -23,11 +23,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-# The waits of docs/explanation/incidents.md, in seconds.
-USUAL_WAIT = 10
-LONGEST_STALL = 60
-STALL_MEMORY = 30 * 86_400
-MIN_NODES_OF_DOMAIN = 3
 OUTAGE_COLUMNS = ["node", "down_from_ns", "down_to_ns"]
 CAUSES = ["known outage", "trace ends", "long silence", "short silence"]
 
@@ -37,42 +32,25 @@ class Suspicion:
     """One of the first level. Times are seconds of the trace."""
     node: str
     last_heard: float
-    start: float
     end: float = math.inf
     is_long: bool = False  # the level evict has suspected the node too
 
 
-def read_suspicions(transitions: Iterable[dict[str, Any]]) -> list[Suspicion]:
-    suspicions: list[Suspicion] = []
+def read_suspicions(transitions: Iterable[dict[str, Any]]) -> dict[tuple[str, str], Suspicion]:
+    """The suspicions by their node and the time of their event."""
+    suspicions: dict[tuple[str, str], Suspicion] = {}
     present: dict[str, Suspicion] = {}
     for event in transitions:
         node = event["node"]
         time = datetime.fromisoformat(event["at"][:26] + "+00:00").timestamp()
         if event["to"] == "suspected" and event["level"] == "suspect":
-            present[node] = Suspicion(node, time - event["silence_seconds"], time)
-            suspicions.append(present[node])
+            present[node] = Suspicion(node, time - event["silence_seconds"])
+            suspicions[node, event["at"]] = present[node]
         elif event["to"] == "suspected":
             present[node].is_long = True
         elif node in present and event["level"] == "suspect":
             present.pop(node).end = time
     return suspicions
-
-
-def alerts(suspicions: list[Suspicion]) -> list[Suspicion]:
-    """The suspicions that lasted for their wait. All nodes of a trace are one group."""
-    def has_failed_domain(suspicion: Suspicion) -> bool:
-        due = suspicion.start + USUAL_WAIT
-        return due <= suspicion.end and sum(other.start <= due < other.end for other in suspicions) >= MIN_NODES_OF_DOMAIN
-
-    stalls = [each.end for each in suspicions if each.end - each.last_heard <= LONGEST_STALL and not has_failed_domain(each)]
-    lasting = []
-    for suspicion in suspicions:
-        due = suspicion.start + USUAL_WAIT
-        if any(due - STALL_MEMORY <= stall <= due for stall in stalls) and not has_failed_domain(suspicion):
-            due = max(due, suspicion.last_heard + LONGEST_STALL)
-        if suspicion.end >= due:
-            lasting.append(suspicion)
-    return lasting
 
 
 def seconds(nanoseconds: str) -> float:
@@ -136,13 +114,9 @@ def examine(phi: Path, trace: Path) -> tuple[float, int, Counter[str]]:
         transitions = [event for event in map(json.loads, Path(events.name).read_text().splitlines()) if event["kind"] == "transition"]
     suspicions = read_suspicions(transitions)
     report = json.loads(replay.stdout)
-    lasting = alerts(suspicions)
-    # The last suspicions may begin too late to alert before the trace ends.
-    for suspicion in reversed([each for each in lasting if each.end == math.inf]):
-        if len(lasting) > report["alerts"]:
-            lasting.remove(suspicion)
+    lasting = [suspicions[alert["node"], alert["suspected_at"]] for alert in report["alerted"]]
     if len(lasting) != report["alerts"]:
-        sys.exit(f"tools/bench: 'phi replay {trace}' counts {report['alerts']} alerts, but its events show {len(lasting)}")
+        sys.exit(f"tools/bench: {trace} has too many suspicions: 'phi replay' lists only {len(lasting)} of its {report['alerts']} alerts")
     outages = known_outages(trace, {event["node"] for event in transitions})
     return report["observed_seconds"] / 86_400, report["mistakes"], Counter(cause(alert, outages) for alert in lasting)
 

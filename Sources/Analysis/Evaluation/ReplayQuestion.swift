@@ -48,6 +48,8 @@ package struct ReplayFindings {
     package let costs: PolicyCosts
     package internal(set) var worstNodes: [(node: String, suspicions: Int)]
     package internal(set) var deaths: [Death]
+    /// Nil for a level that causes no alerts.
+    package internal(set) var alerts: [PastAlert]?
     package internal(set) var outages: [ReplayedOutage]
     /// About the policy on trial.
     package let warnings: [String]
@@ -70,6 +72,7 @@ package struct ReplayFindings {
         let past = FleetPast(log, from: period.lowerBound, to: period.upperBound, causesAlerts: true)
         policy = detector.policies.effectivePolicy(nil, level: min(question.level, detector.levels.count - 1)).policy
         costs = log.costs(causesAlerts: question.level == 0, at: period.upperBound, where: question.judges)
+        alerts = question.level == 0 ? log.alerts(at: period.upperBound, where: question.judges) : nil
         worstNodes = log.worstNodes(limit: 3, where: question.judges)
         let known = Set(detector.inspector.identities.map(\.identity))
         deaths = log.deaths(where: question.judges, isKnown: known.contains)

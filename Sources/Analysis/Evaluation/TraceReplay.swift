@@ -264,6 +264,9 @@ package struct TraceReplay {
         findings.standard = standard.map { ($0.replay.report(), $0.replay.findings.costs) }
         let inTrace = Dictionary(zip(identities.map(\.description), names)) { first, _ in first }
         findings.worstNodes = findings.worstNodes.map { (inTrace[$0.node] ?? $0.node, $0.suspicions) }
+        for (index, alert) in (findings.alerts ?? []).enumerated() {
+            findings.alerts?[index].node = inTrace[alert.node] ?? alert.node
+        }
         for (index, death) in findings.deaths.enumerated() {
             findings.deaths[index].node = inTrace[death.node] ?? death.node
         }

@@ -188,7 +188,9 @@ package struct IncidentTracker: Sendable {
                 }
                 applyToDroppedNode(event, at: now)
                 applyRun(event, at: now)
-                if case .notice(let notice) = event, let node = event.node { applyEvidence(notice, about: node, at: now) }
+                if case .notice(let notice) = event, let node = event.node {
+                    applyEvidence(notice, about: node, at: now)
+                }
             }
         case .pastSuspicion(let begin, let end, let time):
             guard hasSnapshot, let suspicion = NodeVerdict(begin), let trust = NodeVerdict(end) else { return }
@@ -274,7 +276,9 @@ package struct IncidentTracker: Sendable {
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
-            if let carrier = notice.carrierID { troubles.note(carrier, isSilent: notice.meaning == .carrierSilent, at: now) }
+            if let carrier = notice.carrierID {
+                troubles.note(carrier, isSilent: notice.meaning == .carrierSilent, at: now)
+            }
             guard let node = event.node else { return blindSpots.apply(notice, at: now) }
             apply(notice, about: node, at: now)
         }
@@ -306,8 +310,10 @@ package struct IncidentTracker: Sendable {
     private mutating func applyEvidence(_ notice: NoticeMessage, about node: NodeIdentity, at now: Instant) {
         let time = notice.place.at
         switch notice.meaning {
-        case .heardAgain(let seconds): troubles.noteHeartbeats(of: node, at: time, validFor: Duration(bounding: seconds), now)
-        case .silentAgain(let seconds): troubles.noteRenewedSilence(of: node, after: Duration(bounding: seconds), at: time, now)
+        case .heardAgain(let seconds):
+            troubles.noteHeartbeats(of: node, at: time, validFor: Duration(bounding: seconds), now)
+        case .silentAgain(let seconds):
+            troubles.noteRenewedSilence(of: node, after: Duration(bounding: seconds), at: time, now)
         default: troubles.note(evidence: notice, against: node, isEarly: level != firstLevel, at: now)
         }
     }

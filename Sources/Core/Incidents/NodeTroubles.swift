@@ -331,7 +331,8 @@ struct NodeTroubles: Sendable {
     }
 
     /// Heartbeats arrive, and only `damping` or `trust_again_after` keeps the node suspected. If that lasts, the node is unstable.
-    mutating func noteHeartbeats(of identity: NodeIdentity, at time: Timestamp, validFor span: Duration, _ now: Instant) {
+    mutating func noteHeartbeats(of identity: NodeIdentity, at time: Timestamp, validFor span: Duration, _ now: Instant)
+    {
         guard let slot = fleet.slots[identity], fleet[slot].verdict == .suspected else { return }
         let instant = fleet.alerts.instant(of: time, at: now)
         guard now < instant + span, fleet[clock: slot]?.began ?? instant <= instant else { return }
@@ -346,7 +347,9 @@ struct NodeTroubles: Sendable {
     }
 
     /// Such a node is no longer heard. That is a new suspicion.
-    mutating func noteRenewedSilence(of identity: NodeIdentity, after silence: Duration, at time: Timestamp, _ now: Instant) {
+    mutating func noteRenewedSilence(
+        of identity: NodeIdentity, after silence: Duration, at time: Timestamp, _ now: Instant
+    ) {
         guard let node = self[identity], node.heardUntil != nil else { return }
         var suspicion = NodeVerdict(identity, .suspected, since: time, labels: node.labels)
         suspicion.silence = silence

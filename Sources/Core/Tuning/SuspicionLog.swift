@@ -109,7 +109,7 @@ package struct SuspicionLog: Sendable {
     package func alerts(at now: Int64, where isCounted: (NodeIdentity) -> Bool) -> [PastAlert] {
         let counted = nodes.filter { isCounted($0.key) }.mapValues { _ in 0.0 }
         let alerts = PastAlerts(self, at: now).outcome(of: counted, in: .min ... .max).alerts
-        return alerts.sorted { ($0.openedAt, $0.node.description) < ($1.openedAt, $1.node.description) }
+        return alerts.sorted { ($0.openedAt, $0.node) < ($1.openedAt, $1.node) }
     }
 
     /// The suspicions after which the same process was never heard again, in the order of time.

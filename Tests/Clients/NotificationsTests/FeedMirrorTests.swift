@@ -6,7 +6,8 @@ import Testing
 
 @Suite struct `A subscriber of a feed` {
     private var mirror = FeedMirror(source: "the detector", level: nil, at: Instant(nanoseconds: 0))
-    private var tracker = IncidentTracker(IncidentSettings(), at: Instant(nanoseconds: 0), time: Timestamp(unixNanoseconds: 0))
+    private var tracker = IncidentTracker(
+        IncidentSettings(), at: Instant(nanoseconds: 0), time: Timestamp(unixNanoseconds: 0))
     private var now = Instant(nanoseconds: 0)
     private var time: Timestamp { Timestamp(unixNanoseconds: now.nanoseconds) }
 

@@ -166,7 +166,8 @@ extension FuzzTarget {
         }
         book.apply(AvailabilityEvent(message, json: bytes))
         _ = try? book.answer(AvailabilityRequest(), defaultLevel: "suspect", at: message.place.at)
-        var tracker = IncidentTracker(IncidentSettings(), at: Instant(nanoseconds: 0), time: Timestamp(unixNanoseconds: 0))
+        var tracker = IncidentTracker(
+            IncidentSettings(), at: Instant(nanoseconds: 0), time: Timestamp(unixNanoseconds: 0))
         let snapshot = VerdictSnapshot(firstLevel: "suspect") { _ in AnySequence([]) }
         tracker.apply(.snapshot(snapshot), at: Instant(nanoseconds: 0))
         tracker.apply(.events([message]), at: Instant(nanoseconds: 1))

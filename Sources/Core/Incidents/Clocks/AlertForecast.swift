@@ -49,7 +49,8 @@ package struct AlertForecast: Sendable {
         // Once the waits are over, a probe or the domain may still be awaited.
         let wait = opening.until <= now ? present.clock.opening(present.rules) : opening
         if pending[node] != nil { outlook.secondsLeft = max(0, (wait.until - now).nanoseconds.seconds) }
-        outlook.explanation = Self.time(of: outlook, timeout: timeout) + " " + Self.reason(wait.reason, outlook, at: time)
+        outlook.explanation =
+            Self.time(of: outlook, timeout: timeout) + " " + Self.reason(wait.reason, outlook, at: time)
         if answer.target != nil, wait.reason != .probe {
             outlook.explanation += " " + Self.reason(.probe, outlook, at: time)
         }
@@ -81,7 +82,8 @@ package struct AlertForecast: Sendable {
         let usual = AlertWaits.usual.nanoseconds.seconds.formattedDuration
         switch reason {
         case .usual: return "A suspicion must last for \(usual)."
-        case .stated: return "A suspicion must last for \(outlook.waitSeconds.formattedDuration), as incidents.after says."
+        case .stated:
+            return "A suspicion must last for \(outlook.waitSeconds.formattedDuration), as incidents.after says."
         case .nextChance: return "It could not be heard during an outage or a pause, so it gets one more chance."
         case .justLearned: return "The detector has only just learned of the suspicion, for example after a restart."
         case .domain: return "Other nodes are still failing, and the alert waits a moment to name their common cause."

@@ -14,7 +14,9 @@ extension NodeTroubles {
         var clock = verdict.grounds.clock(began: began, knownAt: now, debt: debt, isJob: verdict.isJob)
         if verdict.isSilence { clock.noteMissedHeartbeat(dueAt: suspectedAt - verdict.silence + verdict.interval) }
         if verdict.isProbed { clock.noteFailedProbe(at: began) }
-        if let time = fleet.timeForNextRun(of: slot, verdict, at: now) { clock.noteNextRun(endingBy: suspectedAt + time) }
+        if let time = fleet.timeForNextRun(of: slot, verdict, at: now) {
+            clock.noteNextRun(endingBy: suspectedAt + time)
+        }
         if fleet[clock: slot] == nil { fleet[clock: slot] = clock }
         if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse() }
         if pauses[verdict.node] != nil { fleet[clock: slot]?.noteUntypical() }
@@ -112,7 +114,9 @@ extension NodeTroubles {
     mutating func examine(_ slot: Slot, at moment: Moment) {
         let now = moment.now
         let identity = fleet[slot].identity
-        if fleet[slot].heardUntil ?? .never <= now { noteRenewedSilence(of: identity, after: .zero, at: moment.time, now) }
+        if fleet[slot].heardUntil ?? .never <= now {
+            noteRenewedSilence(of: identity, after: .zero, at: moment.time, now)
+        }
         followReturn(of: slot, at: now)
         if !fleet[slot].isSuspected, !fleet.isFlapping(slot, at: now) { unstable.noteSteadiness(of: slot, in: fleet) }
         if let clock = fleet[clock: slot], clock.openedAt == nil {

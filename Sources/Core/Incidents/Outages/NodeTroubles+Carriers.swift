@@ -15,7 +15,9 @@ extension NodeTroubles {
     }
 
     mutating func replaceSilentCarriers(by all: [Carrier], at now: Instant) {
-        for carrier in Set(fleet.allSilentCarriers).subtracting(all).sorted() { note(carrier, isSilent: false, at: now) }
+        for carrier in Set(fleet.allSilentCarriers).subtracting(all).sorted() {
+            note(carrier, isSilent: false, at: now)
+        }
         for carrier in all { note(carrier, isSilent: true, at: now) }
     }
 }

@@ -147,7 +147,8 @@ struct Outages: Sendable {
     /// Until when a node that has its own outage can still become part of a wider one.
     private static func endOfRegrouping(_ slot: Slot, in fleet: Fleet) -> Instant {
         let silence = fleet.onsets[slot]?.silence ?? .zero
-        let span = min(max(silence, IncidentTiming.spreading - IncidentTiming.grace), IncidentTiming.together.upperBound)
+        let span = min(
+            max(silence, IncidentTiming.spreading - IncidentTiming.grace), IncidentTiming.together.upperBound)
         return (fleet[clock: slot]?.endOfWaits(fleet.rules(for: slot).withoutStalls).until ?? .earliest) + span
     }
 
@@ -180,7 +181,9 @@ struct Outages: Sendable {
             let lastFailure = match.nodes.compactMap { fleet[clock: $0]?.knownAt }.max() ?? now
             let settled = match.mayWait ? lastFailure + min(IncidentTiming.settling, settings.after) : now
             for slot in dueNodes { fleet[clock: slot]?.noteFailingDomain(settlingAt: settled) }
-            if dueNodes.allSatisfy({ fleet[clock: $0]?.awaitsDomain(fleet.rules(for: $0).withoutStalls, at: now) == true }) {
+            if dueNodes.allSatisfy({
+                fleet[clock: $0]?.awaitsDomain(fleet.rules(for: $0).withoutStalls, at: now) == true
+            }) {
                 postponed.formUnion(match.nodes)
             } else if match.isConclusive {
                 open(match, in: fleet, at: now)

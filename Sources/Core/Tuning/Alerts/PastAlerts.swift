@@ -3,7 +3,7 @@ import PhiHeartbeatProtocol
 
 /// A suspicion in a log that has alerted. Instants are nanoseconds.
 package struct PastAlert: Sendable {
-    package let node: NodeIdentity
+    package var node: String
     package let suspectedAt: Int64
     package let openedAt: Int64
 }
@@ -135,7 +135,8 @@ struct PastAlerts {
             let sinceStall = last.map { Duration.nanoseconds(decision.subtractingSaturated($0)) }
             let opening = entry.clock.opening(log.waits.rules(for: entry.node, sinceStall: sinceStall)).until
             guard opening <= entry.clock.backAt ?? Instant(nanoseconds: now) else { return nil }
-            return PastAlert(node: entry.node, suspectedAt: entry.clock.began.nanoseconds, openedAt: opening.nanoseconds)
+            return PastAlert(
+                node: entry.node.description, suspectedAt: entry.clock.began.nanoseconds, openedAt: opening.nanoseconds)
         }
     }
 }

@@ -36,7 +36,7 @@ struct ReplayReport: Encodable {
 
     private enum Keys: String, CodingKey {
         case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
-        case suspicions, alerts, suggestions, deaths, warnings
+        case suspicions, alerts, alerted, suggestions, deaths, warnings
         case standard = "instead_of"
         case suggestionNotes = "suggestion_notes"
         case jobRule = "job_rule"
@@ -65,6 +65,16 @@ struct ReplayReport: Encodable {
         private enum CodingKeys: String, CodingKey {
             case node, restarted
             case seconds = "suspected_at_seconds"
+        }
+    }
+    private struct EncodedAlert: Encodable {
+        let node: String
+        let suspectedAt: Timestamp
+        let openedAt: Timestamp
+        private enum CodingKeys: String, CodingKey {
+            case node
+            case suspectedAt = "suspected_at"
+            case openedAt = "opened_at"
         }
     }
     private struct EncodedCalibration: Encodable {
@@ -107,6 +117,7 @@ struct ReplayReport: Encodable {
         try object.encode(quality.undefinedDeadlines, forKey: .undefinedDeadlines)
         try object.encode(findings.costs.suspicions, forKey: .suspicions)
         try object.encode(findings.costs.alerts, forKey: .alerts)
+        try object.encode(alerted, forKey: .alerted)
         try object.encode(deaths, forKey: .deaths)
         try object.encode(findings.warnings, forKey: .warnings)
         try object.encodeIfPresent(advice?.suggestions, forKey: .suggestions)
@@ -129,6 +140,14 @@ struct ReplayReport: Encodable {
         if let timing {
             try object.encode(timing.seconds, forKey: .elapsed)
             try object.encode(Double(timing.heartbeats) / max(1e-9, timing.seconds), forKey: .heartbeatsPerSecond)
+        }
+    }
+
+    private var alerted: [EncodedAlert]? {
+        findings.alerts?.map {
+            EncodedAlert(
+                node: $0.node, suspectedAt: Timestamp(unixNanoseconds: $0.suspectedAt),
+                openedAt: Timestamp(unixNanoseconds: $0.openedAt))
         }
     }
 

@@ -90,7 +90,10 @@ extension Watch {
             "net/switch": [:], "web/a": ["parent": "net/switch"], "web/b": ["parent": "net/switch"],
         ]) { a, _ in a })
 
-    init() { watch.stall("web/web-1", at: 0, for: 5) }
+    init() {
+        watch.stall("web/web-1", at: 0, for: 15)
+        watch.messages = []
+    }
 
     @Test(arguments: [(29.9, 60.0), (30.1, 13.0)]) mutating func `waits a minute for 30 days`(
         days: Double, wait: Double
@@ -106,7 +109,7 @@ extension Watch {
         watch.run(to: 999)
         #expect(watch.pageTimes == [130])
         #expect(watch.opened.first?.summary == "web/web-2 was down: its heartbeats stopped, and it has restarted")
-        #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.recovered])
+        #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.recovered, .recovered])
     }
 
     @Test mutating func `names the evidence that has ended the minute`() {
@@ -132,7 +135,8 @@ extension Watch {
 
     @Test(arguments: [(["web/a"], 160.0), (["web/a", "web/b"], 113.0)])
     mutating func `keeps the usual wait for a parent with two children`(children: [String], page: Double) {
-        watch.stall("net/switch", at: 20, for: 5)
+        watch.stall("net/switch", at: 20, for: 15)
+        watch.messages = []
         for name in ["net/switch"] + children { watch.fallSilent(name, at: 100) }
         watch.run(to: 999)
         #expect(watch.pageTimes == [page] && watch.opened.map(\.subject) == ["net/switch"])
@@ -167,9 +171,24 @@ extension Watch {
     @Test func `is not learned by a detector that has lost its cluster`() {
         var alone = Watch(unlabelled("web", 9))
         alone.fallSilent("web/web-1", at: 0)
-        alone.hear("web/web-1", at: 5) { $0.scope = .local }
+        alone.hear("web/web-1", at: 15) { $0.scope = .local }
         alone.fallSilent("web/web-2", at: 100)
         alone.run(to: 999)
-        #expect(alone.pageTimes == [113])
+        #expect(alone.pageTimes == [13, 113])
+    }
+
+    @Test func `is not learned from a suspicion that was too short to alert`() {
+        var other = Watch(unlabelled("web", 9))
+        other.stall("web/web-1", at: 0, for: 12)
+        other.fallSilent("web/web-2", at: 100)
+        other.run(to: 999)
+        #expect(other.pageTimes == [113])
+    }
+
+    @Test mutating func `adds up the silences of a node`() {
+        watch.stall("web/web-2", at: 100, for: 40)
+        watch.fallSilent("web/web-2", at: 145)
+        watch.run(to: 999)
+        #expect(watch.pageTimes == [170])
     }
 }
