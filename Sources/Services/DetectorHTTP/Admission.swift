@@ -112,11 +112,7 @@ struct Admission: Sendable {
 
     /// A proxy may pass on the client's `Host`, so that header alone does not show a local request.
     private func needsTokenBehindProxy(_ request: HTTPRequest) -> Bool {
-        let isForwarded = request.headerFields.contains { field in
-            let name = field.name.canonicalName
-            return name.hasPrefix("x-forwarded-") || ["forwarded", "x-real-ip", "via"].contains(name)
-        }
-        guard isForwarded, !access.settings.isInsecure else { return false }
+        guard request.isForwarded, !access.settings.isInsecure else { return false }
         if access.key != nil || access.settings.roles != nil { return true }
         if !access.hasWarnedOfProxy.exchange(true, ordering: .relaxed) {
             let warning =
@@ -155,4 +151,14 @@ extension HTTPRequest {
     }
 
     subscript(field name: String) -> String? { HTTPField.Name(name).flatMap { headerFields[$0] } }
+}
+
+extension HTTPRequest {
+    /// Whether it has a header that proxies add.
+    var isForwarded: Bool {
+        headerFields.contains { field in
+            let name = field.name.canonicalName
+            return name.hasPrefix("x-forwarded-") || name == "forwarded" || name == "x-real-ip" || name == "via"
+        }
+    }
 }

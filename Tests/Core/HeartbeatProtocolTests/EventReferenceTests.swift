@@ -46,6 +46,7 @@ import Testing
         change.failure = "status 503"
         change.target = "http://h:80/"
         change.carrier = "relay or prober at 10.0.0.5"
+        change.note(SharedAddress("10.0.0.5", isProxy: true))
         change.run = TransitionMessage.Run()
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))

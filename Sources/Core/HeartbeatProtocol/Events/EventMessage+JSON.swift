@@ -16,6 +16,7 @@ package enum WireJSON {
 
 extension TransitionMessage: JSONObject {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        if address != nil || Fields.isReading { try fields.field("address", &reports.address) }
         try fields.field("at", &place.at)
         try fields.field("budget_in_force", &budgetInForce)
         if carrier != nil || Fields.isReading { try fields.field("carrier", &carrier) }
@@ -27,6 +28,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("explanation", &explanation)
         // Written only for nodes that are probed.
         if failure != nil || Fields.isReading { try fields.field("failure", &failure) }
+        if reports.isForwarded != nil || Fields.isReading { try fields.field("forwarded", &reports.isForwarded) }
         try fields.field("from", &from)
         if graceSeconds != nil || Fields.isReading { try fields.field("grace_seconds", &reports.graceSeconds) }
         try fields.field("group", &group)

@@ -219,6 +219,11 @@ public struct TransitionMessage: Hashable, Sendable {
         get { reports.carrier }
         set { reports.carrier = newValue }
     }
+    /// The address from which the node was last heard, or the host that its prober checks. Nil for a job, for a node behind a relay,
+    /// for a loopback address that is not a proxy's, and in events before version 0.9.
+    public var address: String? { reports.address }
+    /// Whether `address` is that of a proxy, which has forwarded the node's calls of `/heartbeat`.
+    public var isForwarded: Bool { reports.isForwarded == true }
     /// Whether the node is a job: it sends a ping for each run.
     package var isJob: Bool { reports.isJob ?? (threshold.origin == Origin.Source.job.rawValue) }
     /// Number of heartbeats of this incarnation that never arrived, according to their sequence numbers.
@@ -261,6 +266,9 @@ public struct TransitionMessage: Hashable, Sendable {
         var failure: String?
         var target: String?
         var carrier: String?
+        var address: String?
+        /// True or nil.
+        var isForwarded: Bool?
         /// Nil for other nodes, and in events before version 0.4.
         var isJob: Bool?
         var run: Run?

@@ -22,6 +22,7 @@ struct FleetRow: Sendable {
     private(set) var labels: [String: String] = [:]
     private(set) var incarnation: UInt32 = 0
     private(set) var life: UInt32?
+    private var address: SharedAddress?
     /// The end of the pause that silences its suspicion.
     private(set) var pausedUntil: Instant?
 
@@ -39,6 +40,7 @@ struct FleetRow: Sendable {
         if !change.labels.isEmpty || change.to.isUp { labels = change.labels }
         incarnation = change.incarnation
         life = change.life
+        address = SharedAddress(change) ?? address
         if change.to == .forgotten { pausedUntil = nil }
     }
 
@@ -83,6 +85,7 @@ struct FleetRow: Sendable {
         change.labels = labels
         change.incarnation = incarnation
         change.life = life
+        change.note(address)
         change.scope = .cluster
         change.explanation = "This is the verdict of the cluster."
         return change

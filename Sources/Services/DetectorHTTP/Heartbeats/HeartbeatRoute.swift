@@ -33,6 +33,7 @@ struct HeartbeatRoute: Sendable {
         let holder = try senders.holder(of: request, from: address)
         var call = try HeartbeatURL.call(to: request.path ?? "", body: body)
         call.address = address
+        call.isForwarded = request.isForwarded
         try senders.check(holder, sendingFor: call.node.identity, from: address)
         return Checked(request: request, call: call, holder: holder, rules: rules)
     }

@@ -987,6 +987,8 @@ components:
         cause: {type: [string, "null"]}
         failure: {type: string, description: Why the last probe or run failed}
         target: {type: string, description: What the prober of a suspected node checks}
+        address: {type: string, description: "The address from which the node was last heard, or the host that its prober checks"}
+        forwarded: {type: boolean, description: Present if the address is that of a proxy}
         job: {type: boolean, description: Present if the node sends pings}
         run: {type: object, description: The due time and the last success of a job}
         code: {type: string}

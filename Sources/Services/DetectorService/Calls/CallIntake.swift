@@ -42,8 +42,8 @@ struct CallIntake {
         var outcome = PingOutcome.accepted
         if fleet.watches(key), fleet.detector.knows(key) {
             if entry.ticket != nil { links.calls.admit(key) }
-            if call.report == .alive, fleet.addresses[key] != call.address {
-                fleet.note(address: call.address, of: key)
+            if call.report == .alive, fleet.addresses[call.node.identity] != call.peer {
+                fleet.note(call.peer, of: key)
             }
         } else {
             forget(key)

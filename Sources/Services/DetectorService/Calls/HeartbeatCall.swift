@@ -12,6 +12,12 @@ package struct HeartbeatCall: Hashable, Sendable {
     package var reason: FailureReason?
     /// The address of the client.
     package var address: String?
+    /// Whether the client is a proxy.
+    package var isForwarded = false
+
+    var peer: NodeAddresses.Peer? {
+        address.map { NodeAddresses.Peer(address: $0, role: isForwarded ? .proxy : .node) }
+    }
 
     package init(
         _ report: Heartbeat.Report = .alive, of node: NodeAnnouncement, interval: Int64 = 0, life: String? = nil

@@ -14,6 +14,7 @@ struct EventLanes {
         var labels: [String: String]
         var failure: String?
         var target: String?
+        var address: SharedAddress?
         /// From instants to civil time, in nanoseconds.
         var wallOffset: Int64
         /// When the detector passed it on.
@@ -162,7 +163,7 @@ struct EventLanes {
             PendingEvent(
                 event: event, labels: node.map { batch.labels[$0] } ?? [:],
                 failure: node.flatMap { batch.failures[$0] }, target: node.flatMap { batch.targets[$0] },
-                wallOffset: batch.wallOffset, decided: batch.decided))
+                address: node.flatMap { batch.addresses[$0] }, wallOffset: batch.wallOffset, decided: batch.decided))
     }
 
     /// The next reply, if everything that came before it was returned by `next`.
@@ -180,9 +181,11 @@ extension EventLanes.PendingEvent {
             log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset)))
         }
         if event.subject != nil { message.labels = labels }
-        guard failure != nil || target != nil else { return message }
+        guard failure != nil || target != nil || address != nil else { return message }
         switch message {
-        case .transition(var change) where change.to == .suspected:
+        case .transition(var change):
+            change.note(address)
+            guard change.to == .suspected else { return .transition(change) }
             change.target = target
             if let failure { change.quote(failure: failure) }
             return .transition(change)

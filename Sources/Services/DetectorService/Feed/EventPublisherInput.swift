@@ -13,6 +13,8 @@ struct DetectorEvents: Sendable {
     var failures: [NodeIdentity: String] = [:]
     /// What the probers of suspected nodes check.
     var targets: [NodeIdentity: String] = [:]
+    /// Of the nodes that have transitions.
+    var addresses: [NodeIdentity: SharedAddress] = [:]
     /// Offset from instants to civil time, in nanoseconds.
     var wallOffset: Int64
     /// The present instant of the detector loop.

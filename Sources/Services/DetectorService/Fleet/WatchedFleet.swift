@@ -18,8 +18,7 @@ struct WatchedFleet: ~Copyable {
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
     var probes = ProbeRecords()
-    /// From where the nodes were last heard.
-    private(set) var addresses: [NodeKey: String] = [:]
+    private(set) var addresses = NodeAddresses()
     private var expected = ExpectedNodes()
     private var events: [Event] = []
     private var notices: [NodeNotice] = []
@@ -187,13 +186,8 @@ struct WatchedFleet: ~Copyable {
         }
     }
 
-    mutating func note(address: String?, of node: NodeKey) {
-        // Nodes without a name are dropped without an event.
-        if addresses.count > 2 * recorded.detector.nodeCount {
-            addresses = addresses.filter { recorded.detector.knows($0.key) }
-        }
-        // For a Unix socket, libzmq adds the numbers of the peer's user, group, and process.
-        addresses[node] = address?.hasPrefix("localhost:") == true ? "localhost" : address
+    mutating func note(_ peer: NodeAddresses.Peer?, of node: NodeKey) {
+        addresses.note(peer, of: node, in: recorded.detector)
     }
 
     mutating func note(_ reason: FailureReason, at now: Instant) {
@@ -220,10 +214,11 @@ struct WatchedFleet: ~Copyable {
         var texts = failures.texts(for: events)
         addFailuresOfJobs(in: events, to: &texts, at: now)
         let targets = noteSuspicions(in: events, quoting: texts)
-        let batch = DetectorEvents(
+        var batch = DetectorEvents(
             events: events, labels: labels.of(events), failures: texts, targets: targets, wallOffset: wallOffset,
             decided: now)
         for case .transition(let transition) in events {
+            if let address = addresses.address(in: transition, probes) { batch.addresses[transition.node] = address }
             if transition.to == .left || transition.to == .forgotten { probes.noteDeparture(of: transition.node) }
             if transition.to == .forgotten { forgetLabels(ifUnknown: transition.node) }
         }

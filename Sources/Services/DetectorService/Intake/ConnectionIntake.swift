@@ -99,7 +99,7 @@ struct ConnectionIntake {
         for report in table.carriers.dequeue(at: now, hasCarrier: { fleet.detector.hasCarrier($0) }) {
             fleet.apply(.carrier(report, at: now))
         }
-        for (node, address) in table.moved { fleet.note(address: address, of: node) }
+        for (node, peer) in table.moved { fleet.note(peer, of: node) }
         for var connection in closed {
             connection.isReliable = isReliable
             fleet.apply(.closing(connection, at: now))

@@ -32,6 +32,13 @@ struct Connections {
         var key: Int?
         /// Whether it has said that it passes on the heartbeats of others.
         var isCarrier = false
+
+        var peer: NodeAddresses.Peer? {
+            guard let address else { return nil }
+            // For a Unix socket, libzmq adds the numbers of the peer's user, group, and process.
+            let host = address.hasPrefix("localhost:") ? "localhost" : address
+            return NodeAddresses.Peer(address: host, role: isCarrier ? .carrier : .node)
+        }
     }
     private struct Announcement {
         var key: NodeKey
@@ -53,7 +60,7 @@ struct Connections {
     /// Nodes that announced themselves since the last update where they were not known.
     private var announcements: [Announcement] = []
     /// The nodes that the last update has found on a new connection.
-    private(set) var moved: [(node: NodeKey, address: String?)] = []
+    private(set) var moved: [(node: NodeKey, peer: NodeAddresses.Peer?)] = []
     /// Connections that closed, until everything that was sent through them has been received.
     private var closed: [ClosedConnection] = []
     /// A peer that sends too fast, and opens and closes connections, would otherwise fill the memory. The nodes of further
@@ -157,7 +164,7 @@ struct Connections {
 
     private mutating func move(_ node: Announcement, at now: Instant) {
         forget(node.key)
-        moved.append((node.key, node.sender.address))
+        moved.append((node.key, node.sender.peer))
         places.insert(node.key.rawValue, slot: node.id.number)
         register(node.id, of: node.sender, at: now)
         // It is taken out, so that its nodes are not copied.

@@ -21,7 +21,7 @@ extension WatchedFleet {
         answer.curve = curve(of: status)
         answer.failure = failure(of: status)
         // A job has no lasting connection.
-        if status.job == nil { answer.address = addresses[status.key] }
+        if status.job == nil { answer.address = status.identity.flatMap { addresses[$0]?.address } }
         answer.target = target(of: status)
         answer.probes = recentProbes(of: status)
         answer.job = status.job.map(JobAnswer.init)
