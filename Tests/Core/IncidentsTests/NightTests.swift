@@ -107,7 +107,7 @@ import Testing
     @Test mutating func `is not joined by a label that most nodes have`() {
         watch.set(["api/api-2", "db/db-3", "web/web-4"], .suspected, at: 0)
         watch.run(to: 100)
-        #expect(watch.opened.count == 3)
+        #expect(watch.opened.map(\.subject) == ["all"])
     }
 
     @Test mutating func `leaves out the nodes that wait longer`() throws {

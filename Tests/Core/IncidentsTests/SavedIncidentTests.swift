@@ -6,9 +6,11 @@ import Testing
 
 @Suite struct `Saved incidents` {
     /// Has an open incident of each kind, and a closed one.
-    var watch = Watch(unlabelled("web", 9).merging((1...4).map { ("db/db-\($0)", ["rack": "2"]) }) { a, _ in a }) {
-        $0.minTrusted = ["db": 2]
-    }
+    var watch = Watch(nodes) { $0.minTrusted = ["db": 2] }
+
+    /// So many that chance explains three failures at once, and each has its own incident.
+    private static let nodes = unlabelled("web", 9).merging(unlabelled("api", 600)) { $1 }
+        .merging(unlabelled("db", 4).mapValues { _ in ["rack": "2"] }) { $1 }
 
     init() {
         watch.set(

@@ -16,8 +16,6 @@ import PhiTuning
 /// It takes time in proportion to the failed nodes and their labels, whatever the size of the fleet.
 struct DomainSearch {
     static let minNodes = AlertWaits.minNodesOfDomain
-    /// Fewer nodes that have nothing in common are no outage of the whole fleet.
-    static let minNodesOfFleet = 10
     /// The most racks, or other whole domains, that get an incident each instead of a wider domain that has exceptions.
     private static let maxParts = 3
     /// How often chance may fill some domain so well, if many other nodes are down too.
@@ -32,6 +30,11 @@ struct DomainSearch {
         var isConclusive = false
         /// Whether its page waits while its nodes keep failing, so that it can name the right domain.
         var mayWait = true
+
+        /// An address explains only nodes of several groups. The nodes of one group share the incident of that group.
+        func isNeeded(in fleet: Fleet) -> Bool {
+            !fleet.domains[domain].isAddress || Set(nodes.lazy.map { fleet[$0].identity.group }).count > 1
+        }
     }
 
     private let fleet: Fleet
@@ -96,19 +99,19 @@ struct DomainSearch {
     private func exceptions(_ id: Domains.ID) -> Int { fleet.domains[id].exceptions(at: now) }
 
     private func rest(of candidate: Match, if suffices: (Int, Int) -> Bool) -> Match? {
-        let nodes = candidate.nodes.filter(unexplained.contains)
-        let minimum =
-            candidate.domain == Domains.fleet ? Self.minNodesOfFleet : fleet.domains[candidate.domain].key.minNodes
-        guard nodes.count >= minimum, suffices(nodes.count, exceptions(candidate.domain)) else { return nil }
-        return Match(domain: candidate.domain, nodes: nodes)
+        let match = Match(domain: candidate.domain, nodes: candidate.nodes.filter(unexplained.contains))
+        guard match.nodes.count >= fleet.domains[match.domain].key.minNodes else { return nil }
+        return suffices(match.nodes.count, exceptions(match.domain)) && match.isNeeded(in: fleet) ? match : nil
     }
 
     /// A few whole domains of one label that explain the nodes better than a domain with exceptions does; else that domain.
     /// Carriers are no such parts: if several fall silent together, the way to the detector has probably failed.
+    /// Neither are addresses, which must not turn one page into several.
     private func parts(of wide: Match) -> [Match] {
         guard exceptions(wide.domain) > 0, fleet.domains[wide.domain].key.carrier == nil else { return [wide] }
         let whole = Self.split(wide.nodes, in: fleet) { $0.down >= Self.minNodes && $0.exceptions(at: now) == 0 }
             .filter { $0.nodes.count >= Self.minNodes && fleet.domains[$0.domain].key.carrier == nil }
+            .filter { !fleet.domains[$0.domain].isAddress }
             .sorted { rank(of: $0.domain, merit: 0) < rank(of: $1.domain, merit: 0) }
         let families = Dictionary(grouping: whole) { fleet.domains[$0.domain].key.family }
         for first in whole {
@@ -123,6 +126,8 @@ struct DomainSearch {
     /// The lower rank is the better explanation. Each field decides only if those before it are equal.
     private struct Rank: Comparable {
         var merit: Double
+        /// An address comes after the names that people have given.
+        var isAddress: Bool
         var exceptions: Int
         /// Includes nodes that failed earlier, so that a zone is preferred to its last rack.
         var down: Int32
@@ -133,7 +138,8 @@ struct DomainSearch {
         var subject: String
 
         static func < (a: Rank, b: Rank) -> Bool {
-            (-a.merit, a.exceptions, -a.down, -a.siblings, a.kind, a.subject)
+            if a.merit == b.merit, a.isAddress != b.isAddress { return b.isAddress }
+            return (-a.merit, a.exceptions, -a.down, -a.siblings, a.kind, a.subject)
                 < (-b.merit, b.exceptions, -b.down, -b.siblings, b.kind, b.subject)
         }
     }
@@ -148,9 +154,8 @@ struct DomainSearch {
             }
         let lead = domain.key.carrier == nil ? 0 : Self.leadOfCarrier
         return Rank(
-            merit: merit + lead, exceptions: exceptions(id), down: domain.down, siblings: siblings(of: domain.key),
-            kind: kind,
-            subject: domain.key.subject)
+            merit: merit + lead, isAddress: domain.isAddress, exceptions: exceptions(id), down: domain.down,
+            siblings: siblings(of: domain.key), kind: kind, subject: domain.key.subject)
     }
 
     /// Whether few other nodes are down: at most half as many, or too few to fill a domain by chance.

@@ -1,7 +1,7 @@
 import PhiAccrual
 
-/// Sets of nodes that can fail together, with their counts: the fleet, each group, each label value, and each carrier
-/// that the detector finds silent.
+/// Sets of nodes that can fail together, with their counts: the fleet, each group, each label value, each address,
+/// and each carrier that the detector finds silent.
 struct Domains: Sendable {
     typealias ID = Int32
     static let fleet: ID = 0
@@ -25,6 +25,8 @@ struct Domains: Sendable {
 
     struct Domain {
         var key: Key
+        /// Whether its key is made of a `SharedAddress`, and not of a real label.
+        fileprivate(set) var isAddress = false
         /// Nodes that are up or down; not those that left.
         fileprivate(set) var watched: Int32 = 0
         /// Trusted or learning. A paused node may be down unnoticed, and counts only if it came back in its pause.
@@ -56,15 +58,15 @@ struct Domains: Sendable {
     func values(of name: String) -> Int { valueCounts[name] ?? 0 }
 
     /// Keeps a domain until it is released.
-    mutating func retain(_ key: Key) -> ID {
-        let id = ids[key] ?? add(key)
+    mutating func retain(_ key: Key, isAddress: Bool = false) -> ID {
+        let id = ids[key] ?? add(Domain(key: key, isAddress: isAddress))
         domains[Int(id)].references += 1
         return id
     }
 
     /// Retains the domains of a node.
     ///
-    /// - Parameter names: The labels that may form a domain; nil: all.
+    /// - Parameter names: The labels that may form a domain; nil: all, and the address too.
     mutating func retain(domainsOf node: Fleet.Node, names: [String]?) -> [ID] {
         var retained = [retain(.fleet), retain(.group(node.identity.group))]
         let allowed = node.labels.filter {
@@ -75,6 +77,9 @@ struct Domains: Sendable {
             let key = Key.label(name: name, value: value)
             if labelValues < Self.maxLabelValues || ids[key] != nil { retained.append(retain(key)) }
         }
+        if let address = node.address, names == nil, node.labels[address.labelName] == nil {
+            retained.append(retain(.label(name: address.labelName, value: address.host), isAddress: true))
+        }
         return retained
     }
 
@@ -82,7 +87,7 @@ struct Domains: Sendable {
         domains[Int(id)].references -= 1
         guard self[id].references == 0 else { return }
         if case .label(let name, _) = self[id].key {
-            labelValues -= 1
+            if !self[id].isAddress { labelValues -= 1 }
             valueCounts[name] = values(of: name) > 1 ? values(of: name) - 1 : nil
         }
         ids[self[id].key] = nil
@@ -119,14 +124,14 @@ struct Domains: Sendable {
         }
     }
 
-    private mutating func add(_ key: Key) -> ID {
-        if case .label(let name, _) = key {
-            labelValues += 1
+    private mutating func add(_ domain: Domain) -> ID {
+        if case .label(let name, _) = domain.key {
+            if !domain.isAddress { labelValues += 1 }
             valueCounts[name, default: 0] += 1
         }
         let id = free.popLast() ?? ID(domains.count)
-        if id == domains.count { domains.append(Domain(key: key)) } else { domains[Int(id)].key = key }
-        ids[key] = id
+        if id == domains.count { domains.append(domain) } else { domains[Int(id)] = domain }
+        ids[domain.key] = id
         return id
     }
 }

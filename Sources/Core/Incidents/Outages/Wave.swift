@@ -5,7 +5,8 @@ import PhiCMath
 ///
 /// A failure is a single node, or a domain that is down, such as a host with its pods. So two dead hosts count as two failures,
 /// however many pods they have. If both are in one of eight racks, chance hardly explains that. If both are in one of two zones,
-/// it does. Nodes of one group run the same program, so three of them need no such proof, and neither do ten failures anywhere.
+/// it does. Nodes of one group run the same program, so three of them need no such proof.
+/// Failures that share only the moment are an outage of the fleet, if a fleet of that size rarely has so many by chance.
 struct Wave {
     typealias Match = DomainSearch.Match
 
@@ -16,11 +17,16 @@ struct Wave {
     }
     /// A wrong guess costs little, because the page names all nodes.
     private static let maxChance = 0.26
+    /// How often a failure may have so many unrelated neighbours in time, if each node fails once in `timeBetweenFailures`.
+    private static let maxCoincidence = 1e-4
+    private static let timeBetweenFailures = Duration.seconds(30 * 86400)
 
     let time: Timestamp
     let now: Instant
     /// The open outages that began in it. A wider domain may take them over.
     var outages: [Match] = []
+    /// The nodes whose own alert is due or open; nil: all. Only these join others by the moment alone, so that no wait gets shorter.
+    var due: Set<Fleet.Slot>?
 
     func includes(_ failure: Timestamp) -> Bool {
         max(time, failure).earlier(by: IncidentTiming.spreading) <= min(time, failure)
@@ -38,15 +44,19 @@ struct Wave {
         var found: [Match] = []
         for var candidate in ranked(domainsOf: failures, in: fleet) {
             candidate.failures.removeAll { !remaining.contains($0) }
+            if candidate.id == Domains.fleet, let due {
+                candidate.failures.removeAll { failures[$0].count == 1 && !due.contains(failures[$0][0]) }
+            }
             let members = candidate.failures.flatMap { failures[$0] }
-            guard members.count >= DomainSearch.minNodes,
+            var match = Match(domain: candidate.id, nodes: members, isConclusive: true)
+            guard members.count >= DomainSearch.minNodes, match.isNeeded(in: fleet),
                 isTelling(candidate, among: remaining.count, in: fleet) || isMany(candidate, in: fleet)
             else { continue }
             remaining.subtract(candidate.failures)
             // Only a domain that may soon be mostly down is worth a delay of the page.
-            let mayWait =
+            match.mayWait =
                 members.count == candidate.failures.count && 10 * members.count >= fleet.domains[candidate.id].watched
-            found.append(Match(domain: candidate.id, nodes: members, isConclusive: true, mayWait: mayWait))
+            found.append(match)
         }
         return found
     }
@@ -69,7 +79,7 @@ struct Wave {
                 switch domain.key {
                 case .carrier, .group: 0
                 case .fleet: 1
-                case .label: 2
+                case .label: domain.isAddress ? 3 : 2
                 }
             return (candidate, rank: (chance, -indices.count, size(of: id, in: fleet), kind, domain.key.subject))
         }
@@ -81,8 +91,13 @@ struct Wave {
     }
 
     private func isMany(_ candidate: Candidate, in fleet: Fleet) -> Bool {
-        if case .group = fleet.domains[candidate.id].key { return candidate.failures.count >= DomainSearch.minNodes }
-        return candidate.failures.count >= DomainSearch.minNodesOfFleet
+        guard candidate.failures.count >= DomainSearch.minNodes else { return false }
+        guard candidate.id == Domains.fleet else { return fleet.domains[candidate.id].key.family == .groups }
+        // A wave expects μ unrelated failures. So μⁿ / n! bounds the chance that n of them come with the first one.
+        let expected =
+            Double(size(of: Domains.fleet, in: fleet)) * (IncidentTiming.spreading / Self.timeBetweenFailures)
+        let logChance = (1..<candidate.failures.count).reduce(0) { $0 + log(expected / Double($1)) }
+        return logChance < log(Self.maxCoincidence)
     }
 
     private func size(of id: Domains.ID, in fleet: Fleet) -> Int {
