@@ -18,6 +18,8 @@ struct Alert: Sendable {
         let incident: String
         /// The group of its nodes, if the receiver gets one alert for each group.
         let group: String?
+        /// The name of its only node, if that has its own alert within a wider incident.
+        var node: String?
         /// Whether version 0.3 sent it, under a key without a scope.
         var lacksScope = false
     }
@@ -170,7 +172,7 @@ struct Alert: Sendable {
     /// The receiver has an open alert under that key, so this alert needs an end even if it is never sent.
     mutating func inheritKey(of first: Alert) {
         record.key = first.record.key
-        record.key?.inheritedTopic = first.record.key?.inheritedTopic ?? first.record.incident.topicInKey
+        record.key?.inheritedTopic = first.record.key?.inheritedTopic ?? first.record.topicInKey
         record.noteAttempt()
     }
 
@@ -282,6 +284,7 @@ struct Alert: Sendable {
         }
         var message = step(traits)
         message.group = record.group
+        message.node = record.node
         message.key = record.key
         message.thread = record.thread
         message.isRepeat = isRepeat

@@ -6,6 +6,8 @@ struct AlertView: Sendable {
     var incident: Incident
     /// The group of its nodes, if the receiver gets one alert for each group.
     var group: String?
+    /// As in `Alert.ID`.
+    var node: String?
     /// Its nodes. Those of a `group` incident are left out: their number is the trouble, and a dead one has another incident too.
     let nodes: Set<NodeKey>
     /// Those of its nodes that need a person.
@@ -55,6 +57,8 @@ struct AlertView: Sendable {
         }
         self.init(incident, members, severity: state.severity(for: members), isWhole: isWhole)
     }
+
+    var alertID: Alert.ID { Alert.ID(incident: incident.id, group: group, node: node) }
 
     /// The same for equal sets of nodes, in every run.
     var digest: UInt64 { unpausedNodes.reduce(0) { $0 &+ $1.rawValue } }

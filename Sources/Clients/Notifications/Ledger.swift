@@ -79,10 +79,18 @@ struct Ledger: Sendable {
     ) -> Bool {
         var hasChanged = false
         var seen: Set<Alert.ID> = []
-        for view in changed.lazy.filter({ $0.state.incident.ended == nil }).flatMap(selection.views) {
-            let id = Alert.ID(incident: view.incident.id, group: view.group)
+        var added: [String: [Alert.ID]] = [:]  // by `topicInKey`
+        let views = changed.filter { $0.state.incident.ended == nil }.flatMap {
+            selection.views(of: $0, isOpen: isOpen)
+        }
+        for view in views {
+            let id = view.alertID
             let before = alerts[id]?.record
-            if before == nil { add(AlertRecord(incident: view.incident, group: view.group), at: now) }
+            if before == nil {
+                let record = AlertRecord(incident: view.incident, group: view.group, node: view.node)
+                add(record, at: now)
+                added[record.topicInKey, default: []].append(id)
+            }
             alerts[id]?.follow(view, departures: departures, at: now, time: time)
             hasChanged = hasChanged || alerts[id]?.record != before
             seen.insert(id)
@@ -93,8 +101,9 @@ struct Ledger: Sendable {
             return state.incident.ended != nil || !seen.contains(id)
         }
         for id in ending.values.sorted(by: { $0.number < $1.number }).map(\.id) {
-            guard let state = states[id.incident] else { continue }
-            if let alert = alerts[id], let successor = successor(of: alert, among: states, departures: departures) {
+            guard let state = states[id.incident], let alert = alerts[id] else { continue }
+            let namesake = added[alert.record.topicInKey]?.first { continues(alert, as: $0) }
+            if let successor = namesake ?? successor(of: alert, among: states, departures: departures) {
                 alerts[successor]?.inheritKey(of: alert)
                 alerts[id] = nil
             } else {
@@ -103,6 +112,14 @@ struct Ledger: Sendable {
         }
         let hasEnded = endTakenOverAlerts(departures: departures, at: now, time: time)
         return hasChanged || !ending.isEmpty || hasEnded
+    }
+
+    private func isOpen(_ id: Alert.ID) -> Bool { alerts[id].map { $0.record.end == nil } ?? false }
+
+    /// Whether a node keeps its own alert while it moves to another incident. That is no news for the receiver.
+    private func continues(_ alert: Alert, as namesake: Alert.ID) -> Bool {
+        guard alert.id.node != nil || namesake.node != nil, alert.id.group == namesake.group else { return false }
+        return alert.record.wasSent && alert.record.phase == .firing && alerts[namesake]?.record.phase == .firing
     }
 
     private mutating func end(
@@ -264,7 +281,7 @@ struct Ledger: Sendable {
     private mutating func newKey(for record: AlertRecord, scope: String) -> AlertKey {
         var lastNumberInUse = 0
         let namesakes = alerts.values.filter { other in
-            other.record.key?.inheritedTopic ?? other.record.incident.topicInKey == record.incident.topicInKey
+            other.record.key?.inheritedTopic ?? other.record.topicInKey == record.topicInKey
                 && other.record.group == record.group && other.record.key?.scope == scope
         }
         for other in namesakes {

@@ -8,6 +8,8 @@ struct Message: Hashable, Sendable {
     let incident: Incident
     /// The group of its nodes, if the receiver gets one alert for each group.
     var group: String?
+    /// As in `Alert.ID`.
+    var node: String?
     /// Nil for a receiver that keeps no alerts.
     var key: AlertKey?
     /// Whether it only keeps the alert alive at Alertmanager, and tells its people nothing.
@@ -31,7 +33,9 @@ struct Message: Hashable, Sendable {
 
     var phase: Alert.Phase { Alert.Phase(of: incident) }
 
-    var alertID: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
+    var alertID: Alert.ID {
+        Alert.ID(incident: incident.id, group: group, node: node, lacksScope: key != nil && key?.scope == nil)
+    }
 }
 
 extension Incident {

@@ -16,6 +16,8 @@ struct AlertRecord: Hashable, Sendable {
     var acknowledged: Acknowledgement?
     /// The group of its nodes, if the receiver gets one alert for each group.
     var group: String?
+    /// As in `Alert.ID`.
+    var node: String?
     /// Nil before its first message, and for a receiver that keeps no alerts.
     var key: AlertKey?
     /// A hash of the alert's nodes, which shows after a restart whether they have changed. Nil in a record of version 1.
@@ -38,7 +40,11 @@ struct AlertRecord: Hashable, Sendable {
     /// When the receiver last acknowledged a message or a reminder about it; nil in a record before version 3.
     var toldAt: Timestamp?
 
-    var id: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
+    var id: Alert.ID {
+        Alert.ID(incident: incident.id, group: group, node: node, lacksScope: key != nil && key?.scope == nil)
+    }
+    /// The kind and the subject under which the receiver knows it.
+    var topicInKey: String { node.map { "\(Incident.Kind.node.rawValue)/\(group ?? "")/\($0)" } ?? incident.topicInKey }
     var phase: Alert.Phase { end == nil ? Alert.Phase(of: incident) : .ended }
     /// Whether the receiver lacks its phase. A silenced incident is news only to a receiver that may know it.
     var isPending: Bool { acknowledged?.phase != phase && (wasSent || phase != .silenced) }
@@ -58,7 +64,7 @@ struct AlertRecord: Hashable, Sendable {
 extension AlertRecord: Codable {
     private enum CodingKeys: String, CodingKey {
         case incident, end, wasSent, acknowledged, group, key, digest, severity, hasNews, loss, takenOverNodes
-        case largest, opening, changed, thread, toldAt
+        case largest, opening, changed, thread, toldAt, node
     }
 
     /// Version 1 has only the first four keys.
@@ -69,6 +75,7 @@ extension AlertRecord: Codable {
         wasSent = try object.decode(Bool.self, forKey: .wasSent)
         acknowledged = try object.decodeIfPresent(Acknowledgement.self, forKey: .acknowledged)
         group = try object.decodeIfPresent(String.self, forKey: .group)
+        node = try object.decodeIfPresent(String.self, forKey: .node)
         key = try object.decodeIfPresent(AlertKey.self, forKey: .key)
         digest = try object.decodeIfPresent(UInt64.self, forKey: .digest)
         severity = try object.decodeIfPresent(Int.self, forKey: .severity) ?? 0

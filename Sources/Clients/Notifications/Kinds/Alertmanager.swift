@@ -93,6 +93,11 @@ private struct PostedAlert: Encodable {
         labels["group"] = message.group ?? incident.group
         // The nodes that depend on a parent of another group are not that parent.
         labels["node"] = labels["group"] == incident.group ? incident.node : nil
+        if let group = message.group, let node = message.node {
+            labels["kind"] = Incident.Kind.node.rawValue
+            labels["subject"] = "\(group)/\(node)"
+            labels["node"] = node
+        }
         if let scope = message.key?.scope { labels["phi_scope"] = scope }
         annotations = Self.annotations(for: incident.labels)
         let clock = ReceiverClock(delivery.receiver)
