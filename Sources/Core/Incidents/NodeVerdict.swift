@@ -16,7 +16,7 @@ package struct NodeVerdict: Hashable, Sendable {
     var isProbed = false
     /// The `description` of the carrier through which nothing else arrived either when the node was suspected.
     var carrier: String?
-    var address: SharedAddress?
+    package var address: SharedAddress?
     /// The silence at the transition.
     package var silence = Duration.zero
     /// The time between its heartbeats; zero if that is unknown.

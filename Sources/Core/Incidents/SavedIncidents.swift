@@ -168,7 +168,9 @@ extension NodeTroubles {
         // The carrier counts as silent until the detector says otherwise.
         let carrier = open.hasLostCause ? nil : cause.carrier
         if let carrier { note(carrier, isSilent: true, at: moment.now) }
+        let address = SharedAddress(subject: open.incident.subject, ofNodesWith: open.nodes.map(\.verdict.labels))
         for var node in open.nodes {
+            node.verdict.address = address
             node.verdict.carrier = carrier?.description
             outage.members.insert(restore(node, isDown: true, at: moment))
         }

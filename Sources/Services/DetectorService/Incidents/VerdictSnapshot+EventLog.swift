@@ -24,6 +24,7 @@ extension VerdictSnapshot {
         else {
             var plain = NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
             plain.isFirstTrust = verdict == .learning || event.json(after: #""from":"learning""#) != nil
+            plain.address = SharedAddress(event)
             let stop = Evidence.Cause.proberStopped.rawValue
             if verdict == .left, event.json(after: #""cause":"\#(stop)""#) != nil { plain.cause = stop }
             return plain
