@@ -202,6 +202,12 @@ enum Explanation {
 
     static let ofLateClosing = "The node was suspected for its silence, and now its connection has closed."
     static let ofLateFailure = "The node was suspected for its silence, and now its failure was reported."
+    static let ofHeardAgain =
+        "The node is heard again. It stays suspected until enough heartbeats have arrived in time."
+
+    static func ofSilentAgain(after silence: Int64) -> String {
+        "The suspected node was heard again, and now it is missing again. Last heartbeat \(formatted(silence)) ago."
+    }
 
     static func of(_ notice: Notice, level: String?) -> String {
         let node = notice.node.map { "\($0)" } ?? "the node with key \(notice.key)"
@@ -240,6 +246,8 @@ enum Explanation {
         case .runSucceeded: return ofFirstSuccess
         case .connectionClosed: return ofLateClosing
         case .failureReported: return ofLateFailure
+        case .heardAgain: return ofHeardAgain
+        case .silentAgain: return ofSilentAgain(after: notice.silence ?? 0)
         case .intervalChanged, .scheduleAdvised: return notice.finding.map { of($0, about: node) } ?? ""
         }
     }

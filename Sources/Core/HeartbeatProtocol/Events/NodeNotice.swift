@@ -18,6 +18,10 @@ package struct NodeNotice: Hashable, Sendable {
         case connectionClosed(graceSeconds: Double)
         /// The detector's notice `failure-reported`, which a cluster passes on.
         case failureReported(reason: String?)
+        /// The detector's notice `heard-again`, which a cluster passes on.
+        case heardAgain(seconds: Double)
+        /// The detector's notice `silent-again`, which a cluster passes on.
+        case silentAgain(silenceSeconds: Double)
         /// A probe of a suspected node has failed, and its alert needs the reason or waits for that result.
         case probeFailed(reason: String)
         /// Most of a node's probes fail. That holds for this time, unless it is said again.
@@ -72,6 +76,12 @@ extension NoticeMessage {
             meaning = .failureReported
             explanation = Explanation.ofLateFailure
             if let reason { quote(failure: reason) }
+        case .heardAgain(let seconds):
+            meaning = .heardAgain(seconds: seconds)
+            explanation = Explanation.ofHeardAgain
+        case .silentAgain(let silence):
+            meaning = .silentAgain(silenceSeconds: silence)
+            explanation = Explanation.ofSilentAgain(after: Int64(saturating: silence * 1e9))
         case .probeFailed(let reason):
             meaning = .probeFailed
             explanation = "A further probe of the suspected node has failed."
@@ -122,6 +132,8 @@ extension NodeNotice {
         case .runSucceeded: change = .runSucceeded
         case .connectionClosed(let grace): change = .connectionClosed(graceSeconds: grace)
         case .failureReported: change = .failureReported(reason: notice.reason)
+        case .heardAgain(let seconds): change = .heardAgain(seconds: seconds)
+        case .silentAgain(let silence): change = .silentAgain(silenceSeconds: silence)
         case .probeFailed: change = .probeFailed(reason: notice.reason ?? "")
         case .probesUnstable(let seconds): change = .probesUnstable(reason: notice.reason ?? "", seconds: seconds)
         case .probesSteady: change = .probesSteady

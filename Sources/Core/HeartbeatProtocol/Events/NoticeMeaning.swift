@@ -182,6 +182,14 @@ extension NoticeMeaning {
 
     package var isAboutCarrier: Bool { self == .carrierSilent || self == .carrierHeard }
 
+    /// Whether it says that a suspected node is heard, or is silent again. Only the last such notice of a node counts.
+    package var isAboutWithheldTrust: Bool {
+        switch self {
+        case .heardAgain, .silentAgain: true
+        default: false
+        }
+    }
+
     /// Whether it has the node's present life and labels, which its last transition may lack.
     package var isAboutPresentLife: Bool {
         switch self {
@@ -194,7 +202,7 @@ extension NoticeMeaning {
     package var amendsVerdicts: Bool {
         switch self {
         case .relabelled, .forgotten, .runFailed, .runSucceeded, .connectionClosed, .failureReported: true
-        case .probeFailed, .probesUnstable, .probesSteady: true
+        case .heardAgain, .silentAgain, .probeFailed, .probesUnstable, .probesSteady: true
         default: false
         }
     }

@@ -68,6 +68,7 @@ extension NoticeMessage {
             numbers["silence_seconds"] = restart.silence.seconds
         }
         if let grace = notice.grace { meaning = .connectionClosed(graceSeconds: grace.seconds) }
+        if let validity = notice.validity { meaning = .heardAgain(seconds: validity.seconds) }
         if let shared = notice.sharedName {
             numbers["senders"] = Double(shared.senders)
             numbers["discarded_share"] = shared.discardedShare

@@ -132,9 +132,12 @@ extension Detector {
     /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
     @inline(never) mutating func applyFailure(_ slot: Int, at now: Instant, into events: inout [Event]) {
         let node = nodes[slot]
+        if !node.isPaused {
+            WithheldTrust.end(slot, in: &nodes, clocks: &clocks, at: now, into: &events)
+            nodes.emitEvidence(.failureReported, slot, at: now, into: &events)
+        }
         nodes[verdictsOf: slot].noteFailure(at: now)
         guard !node.isPaused else { return nodes.coldStates[slot].wasAwayInPause = true }
-        nodes.emitEvidence(.failureReported, slot, at: now, into: &events)
         // A node that was not expected is missed from now on, and its retention begins now.
         let wasAwaited = node.flags.contains(.kept) || node.state.isSuspectedAnywhere && nodes.followsJob(slot)
         let isUnknown = node.state.phase == .new && !wasAwaited

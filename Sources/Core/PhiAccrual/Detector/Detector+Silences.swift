@@ -6,6 +6,12 @@ extension Detector {
         _ due: Instant, _ slot: Int, ownLate: Duration, into events: inout [Event]
     ) {
         if nodes[slot].isPaused, resume(NodeKey(rawValue: nodes[slot].key), at: due, into: &events) { return }
+        // This must not begin a hold. If a verdict is due at the same instant, the node comes up again.
+        if nodes.isHeardAgain(slot), clocks.silentAgainAt(slot, in: nodes, at: due) <= due {
+            let isMassSilence = holds.wouldDelay(slot, in: fleet, at: due)
+            return WithheldTrust.timeOut(
+                slot, isMassSilence: isMassSilence, in: &nodes, clocks: &clocks, at: due, into: &events)
+        }
         if due >= clocks.endOfRetention(slot, in: nodes, at: due) {
             return forget(slot, at: due, ownLate: ownLate, cause: .retention, into: &events)
         }

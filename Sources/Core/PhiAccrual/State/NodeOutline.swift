@@ -59,6 +59,7 @@ extension Inspector {
         hasher.combine(nodes.job(slot))
         hasher.combine(node.announcedInterval)
         if let entry = nodes.carriers.entry(of: slot), entry.isSilent { hasher.combine(entry.carrier) }
+        hasher.combine(nodes.isHeardAgain(slot))
         if node.isPaused {
             hasher.combine(nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
         }

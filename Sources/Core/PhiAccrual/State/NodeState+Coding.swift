@@ -92,6 +92,7 @@ extension NodeColdState: BinaryCodable {
         writer.write(suspicions.delayed) { $0.write($1) }
         writer.write(UInt8(suspicions.causes.count))
         for cause in suspicions.causes { writer.write(cause.rawValue) }
+        writer.write(suspicions.heardUntil?.nanoseconds)
     }
 
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -134,6 +135,7 @@ extension NodeColdState: BinaryCodable {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
             suspicions.causes.append(Evidence.Cause(rawValue: try reader.text()) ?? .timeout)
         }
+        if reader.layout >= StateLayout.silentCarriers { suspicions.heardUntil = try reader.optionalInstant() }
     }
 }
 

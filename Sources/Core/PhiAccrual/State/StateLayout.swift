@@ -37,7 +37,8 @@ package enum StateLayout {
     static let repetitions: UInt32 = 14
     /// Version 15, of program version 0.8.0: the carriers of nodes, and their holds.
     static let carriers: UInt32 = 15
-    /// Version 16: a node knows whether its carrier is silent, and a carrier knows what it has declared.
+    /// Version 16: a node knows whether its carrier is silent, and a carrier knows what it has declared. A suspected node knows
+    /// whether it is heard again.
     static let silentCarriers: UInt32 = 16
     package static let current = silentCarriers
 

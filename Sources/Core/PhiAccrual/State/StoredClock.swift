@@ -54,6 +54,8 @@ extension Silence: BinaryCodable {
             writer.write(level.notBefore?.nanoseconds)
         }
         writer.write(announcedAbsence?.nanoseconds)
+        writer.write(lateGraceEnd?.nanoseconds)
+        writer.write(silentAgainNotBefore?.nanoseconds)
     }
 
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -79,6 +81,9 @@ extension Silence: BinaryCodable {
             levels.append(level)
         }
         if reader.layout >= StateLayout.absences { announcedAbsence = try reader.optionalDuration() }
+        guard reader.layout >= StateLayout.silentCarriers else { return }
+        lateGraceEnd = try reader.optionalDuration()
+        silentAgainNotBefore = try reader.optionalDuration()
     }
 }
 

@@ -81,12 +81,14 @@ extension [ClusterEvent] {
     func presentState(withAmendments: Bool) -> [ClusterEvent] {
         // What the later notices say, for each node that has a later event.
         var later: [NodeIdentity: [PresentLife]] = [:]
+        var notices = SupersededNotices()
         var state: [ClusterEvent] = []
         for var event in reversed() {
             guard let node = event.message.node else {
                 if event.isState(withAmendments: withAmendments) { state.append(event) }
                 continue
             }
+            if withAmendments, notices.isSuperseded(event.message, about: node) { continue }
             let isOutdated = event.message.meaning == .relabelled && later[node] != nil
             for life in (later[node] ?? []).reversed() { event.message = life.updating(event.message) }
             if let life = PresentLife(event.message) { later[node, default: []].append(life) }
@@ -94,6 +96,24 @@ extension [ClusterEvent] {
             if !isOutdated, event.isState(withAmendments: withAmendments) { state.append(event) }
         }
         return state.reversed()
+    }
+}
+
+/// Finds the notices about a silence, or about its end, that later events have superseded. It gets the events in reverse order.
+private struct SupersededNotices {
+    /// The nodes that have a later `heard-again` or `silent-again`.
+    private var heardSince: Set<NodeIdentity> = []
+    /// The nodes that have a later suspicion.
+    private var suspectedSince: Set<NodeIdentity> = []
+
+    mutating func isSuperseded(_ event: EventMessage, about node: NodeIdentity) -> Bool {
+        if case .transition(let change) = event, change.to == .suspected { suspectedSince.insert(node) }
+        switch event.meaning {
+        case .heardAgain: return !heardSince.insert(node).inserted || suspectedSince.contains(node)
+        case .silentAgain: return !heardSince.insert(node).inserted
+        case .connectionClosed, .failureReported: return heardSince.contains(node)
+        default: return false
+        }
     }
 }
 

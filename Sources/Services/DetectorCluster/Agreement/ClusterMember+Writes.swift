@@ -10,7 +10,10 @@ extension ClusterMember {
     private static var maxExamined: Int { 2000 }
 
     /// Whether `nextTransaction` may find something without a further change.
-    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty && notices.pending.isEmpty) }
+    var hasWork: Bool {
+        let hasNotices = !notices.pending.isEmpty || heardAgain.hasUnwritten
+        return isRegistered && (hasNotices || !pending.isEmpty || !pendingGroups.isEmpty)
+    }
 
     /// The next writes. Call it again once the view has them, or if they failed.
     /// - Parameter limit: Maximum number of nodes or groups in it.
@@ -32,7 +35,7 @@ extension ClusterMember {
         if parts.isEmpty {
             // Another detector may have written the same notices.
             conditions = [.unchanged(keys.nodeNotices, since: view.revision)]
-            parts = noticesToWrite().prefix(limit).map {
+            parts = noticesToWrite(at: now).prefix(limit).map {
                 Transaction(operations: [events.put($0, after: view.revision, in: keys)])
             }
         }

@@ -4,7 +4,7 @@ import PhiHeartbeatProtocol
 /// The notices of this detector that the cluster's feed lacks.
 ///
 /// Each detector of a node has the same notices, and the fastest one writes them. Each notice in the feed then stands for one equal
-/// notice of this detector, whether that was earlier or is still to come.
+/// notice of this detector, whether that was earlier or is still to come. `HeardAgainNotices` has the notices that replace each other.
 struct PendingNotices: Sendable {
     /// Without etcd, further notices are not passed on.
     private static let maxCount = 10_000
@@ -21,7 +21,7 @@ struct PendingNotices: Sendable {
 
     /// - Parameter now: Nil if the event is a part of the state, and may be old.
     mutating func note(common event: EventMessage, at now: Instant?) {
-        guard let essence = NodeNotice(event)?.essence else { return }
+        guard event.meaning?.isAboutWithheldTrust == false, let essence = NodeNotice(event)?.essence else { return }
         if let index = pending.firstIndex(where: { $0.node == essence.node && $0.essence == essence }) {
             pending.remove(at: index)
         } else if let now, foreign.count < Self.maxCount {
@@ -37,6 +37,11 @@ struct PendingNotices: Sendable {
         else { return }
         guard let index = pending.firstIndex(where: { $0.node == node && $0.change != .relabelled }) else { return }
         if case .runFailed(reason, _) = pending[index].change { pending.remove(at: index) }
+    }
+
+    /// The node is heard again, so the evidence is about a silence that has ended.
+    mutating func dropEvidence(against node: NodeIdentity) {
+        pending.removeAll { $0.node == node && $0.confirmsSuspicion }
     }
 
     /// A notice that comes late must not undo what has happened since.

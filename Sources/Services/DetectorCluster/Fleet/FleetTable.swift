@@ -56,6 +56,8 @@ struct FleetTable: Sendable {
     /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
     private var lostWhileLearning: [Subject: Instant] = [:]
     private var restarts = OwnRestarts()
+    /// The last `heard-again` of this detector, until `silent-again` or a verdict follows it.
+    private var heardAgain: [NodeIdentity: EventMessage] = [:]
     private var lastRestore = Instant(nanoseconds: .min)
     private var missedLabels = MissedLabels()
     private var lastAlone = Instant(nanoseconds: .min)
@@ -196,11 +198,14 @@ struct FleetTable: Sendable {
             let isShown = isAlone ? event.isPassedOnByCluster : isBeingLearned && PresentLife(event) != nil
             let notice = isolation.withoutUnobservedTime(event, at: now)
             if isShown { show(notice: notice) }
+            if case .heardAgain = event.meaning, let node = event.node { heardAgain[node] = event }
+            if case .silentAgain = event.meaning, let node = event.node { heardAgain[node] = nil }
             return restarts.note(own: notice, isShown: isShown, at: now)
         }
         self[subject].isOwnLater = true
         if change.to == .forgotten { restarts.forget(subject.node) }
         if subject.level == 0 {
+            heardAgain[subject.node] = nil
             untold.note(own: change, of: subject.node, shown: self[subject].shown.verdict, at: now)
         }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
@@ -275,6 +280,8 @@ struct FleetTable: Sendable {
         change.scope = .local
         if self[subject].common.verdict != .new { isolation.limitToTimeAlone(&change) }
         show(change, of: subject, at: now)
+        // The node may have been heard while its suspicion waited.
+        if subject.level == 0, let notice = heardAgain[subject.node] { show(notice: notice) }
         if self[subject].common.verdict == change.to { overruled.remove(subject) } else { overruled.insert(subject) }
     }
 

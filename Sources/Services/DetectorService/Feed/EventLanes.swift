@@ -202,7 +202,7 @@ extension Event {
     var isUrgent: Bool {
         guard case .notice(let notice) = self else { return true }
         switch notice.code {
-        case .restarted, .paused, .resumed, .connectionClosed, .failureReported: return true
+        case .restarted, .paused, .resumed, .connectionClosed, .failureReported, .heardAgain, .silentAgain: return true
         default: return false
         }
     }

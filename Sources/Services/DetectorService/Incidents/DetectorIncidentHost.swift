@@ -62,7 +62,9 @@ struct DetectorIncidentHost: IncidentHost {
     func requestSnapshot() {
         guard cluster == nil else { return }
         links.publisher.put(
-            .reading { [link, firstLevel] feed in link.put(snapshotOf: feed.log, firstLevel: firstLevel) })
+            .reading { [link, firstLevel, clocks = links.clocks] feed in
+                link.put(snapshotOf: feed.log, firstLevel: firstLevel, at: Timestamp(unixNanoseconds: clocks.wall()))
+            })
     }
 
     /// A kill may have come between an operator's request about a dropped node and the next save of the incidents.

@@ -21,9 +21,9 @@ final class IncidentLink: Sendable {
     func put(_ input: IncidentTracker.Input) { inputs.put(.tracker(input)) }
 
     /// A snapshot has only transitions, so the notices with later evidence against the suspected nodes follow it.
-    func put(snapshotOf log: EventLog, firstLevel: String) {
+    func put(snapshotOf log: EventLog, firstLevel: String, at time: Timestamp) {
         put(.snapshot(VerdictSnapshot(of: log, firstLevel: firstLevel)))
-        put(.missedEvents(log.laterEvidence(againstNodesSuspectedAt: firstLevel)))
+        put(.missedEvents(log.laterEvidence(againstNodesSuspectedAt: firstLevel, at: time)))
     }
 
     func put(_ beacon: Beacon, at now: Instant) {

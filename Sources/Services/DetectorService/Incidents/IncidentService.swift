@@ -42,8 +42,9 @@ struct IncidentService: Sendable {
             let link = try IncidentLink(notifier, report, cluster: cluster)
             let host = DetectorIncidentHost(
                 link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
-            if cluster == nil { link.put(snapshotOf: log, firstLevel: host.firstLevel) }
-            link.put(.pauses(pauses, Timestamp(unixNanoseconds: links.clocks.wall())))
+            let time = Timestamp(unixNanoseconds: links.clocks.wall())
+            if cluster == nil { link.put(snapshotOf: log, firstLevel: host.firstLevel, at: time) }
+            link.put(.pauses(pauses, time))
             threads.append(
                 try SocketThread(name: "phi-incidents") {
                     var loop = IncidentLoop(

@@ -2,7 +2,6 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiStateStore
-import PhiTuning
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.
@@ -40,15 +39,41 @@ extension VerdictSnapshot {
 }
 
 extension EventLog {
-    /// The notices that say that the connection of a node closed, or that its failure was reported, during its present suspicion.
-    func laterEvidence(againstNodesSuspectedAt level: String) -> [EventMessage] {
+    /// The notices that say what has happened to a node during its present suspicion, in order, as far as they still hold.
+    ///
+    /// The node may be heard again or silent again, its connection may have closed, or its failure may have been reported.
+    func laterEvidence(againstNodesSuspectedAt level: String, at time: Timestamp) -> [EventMessage] {
+        var found: [EventMessage] = []
+        // The nodes whose earlier notices are about a silence that has ended.
+        var superseded: Set<NodeIdentity> = []
+        for notice in notices(aboutNodesSuspectedAt: level).reversed() {
+            let event = EventMessage.notice(notice)
+            guard let node = event.node, !superseded.contains(node) else { continue }
+            if notice.meaning.isAboutWithheldTrust { superseded.insert(node) }
+            if notice.isEvidence(at: time) { found.append(event) }
+        }
+        return found.reversed()
+    }
+
+    private func notices(aboutNodesSuspectedAt level: String) -> [NoticeMessage] {
         recentEvents(since: 0, limit: .max).compactMap { packed in
             guard packed.verdict == nil, case (_, let group?, let node?) = packed.names,
                 let last = lastTransition(on: FeedTopic(level: level, group: group, node: node)),
                 last.verdict == .suspected, last.sequence < packed.sequence,
                 case .notice(let notice)? = try? EventMessage(packed.unpacked)
             else { return nil }
-            return SuspicionChange(evidenceIn: notice.meaning) == nil ? nil : .notice(notice)
+            return notice
+        }
+    }
+}
+
+extension NoticeMessage {
+    fileprivate func isEvidence(at time: Timestamp) -> Bool {
+        switch meaning {
+        case .connectionClosed, .failureReported, .silentAgain: true
+        case .heardAgain(let seconds):
+            time.unixNanoseconds.subtractingSaturated(place.at.unixNanoseconds).seconds < seconds
+        default: false
         }
     }
 }

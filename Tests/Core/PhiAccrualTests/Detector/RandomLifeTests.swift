@@ -73,6 +73,7 @@ import Testing
                     [
                         .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed,
                         .intervalChanged, .scheduleAdvised, .runSucceeded, .connectionClosed, .failureReported,
+                        .heardAgain, .silentAgain,
                     ]))
         #expect(
             heartbeatCounts

@@ -23,6 +23,8 @@ import Testing
                 lastHeard: instant(9), countsFrom: instant(10), heartbeatDue: instant(11), missedEarlier: 12),
             changedAt: instant(13), retainedSince: instant(14), wasRenewed: true)
         silence[1] = .init(grantedTime: .nanoseconds(15), notBefore: .nanoseconds(16))
+        silence.lateGraceEnd = .nanoseconds(23)
+        silence.silentAgainNotBefore = .nanoseconds(24)
         silence.peers.wait = .nanoseconds(18) ..< .nanoseconds(19)
         let key = NodeKey(rawValue: 20)
         silence.peers.add(PeerAnswer(peer: key, node: key, incarnation: 0, sequence: 0, silence: 21), isLater: true)
@@ -74,6 +76,8 @@ import Testing
         golden.add("cold state after an outage", bytes(cold))
         cold.suspicions.causes = [.connectionClosed, .timeout]
         golden.add("cold state with causes", bytes(cold))
+        cold.suspicions.heardUntil = Instant(nanoseconds: 0xAA)
+        golden.add("cold state of a node that is heard again", bytes(cold))
         golden.add(
             "clock, every field",
             bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
@@ -103,6 +107,7 @@ import Testing
             .unnamed, .restarted, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping,
             .paused,
             .resumed, .intervalChanged, .scheduleAdvised, .runSucceeded, .connectionClosed, .failureReported,
+            .heardAgain, .silentAgain,
         ]
         for code in codes { golden.add("notice \(code)", code.rawValue) }
         try golden.check()

@@ -46,6 +46,13 @@ import Testing
         #expect(lanes.isEmpty)
     }
 
+    @Test func `keeps the notices about a node that is heard again among the verdicts`() {
+        var lanes = EventLanes()
+        let events = [event(.unnamed), event(.heardAgain), hold(), event(.silentAgain), event(.connectionClosed)]
+        lanes.append(DetectorEvents(events: events, wallOffset: 0, decided: .seconds(0)))
+        #expect(names(&lanes) == ["heard-again", "hold", "silent-again", "connection-closed", "unnamed"])
+    }
+
     private func change(_ node: String, from: Verdict, to: Verdict, level: Int = 0) throws -> Event {
         .transition(
             Transition(

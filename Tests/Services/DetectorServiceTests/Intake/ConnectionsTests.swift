@@ -28,6 +28,13 @@ import Testing
         return connections.update(after: changes, isDrained: isDrained)
     }
 
+    @Test mutating func `returns no connection that a reset of its socket has closed`() {
+        _ = turn([(a, first), (b, second)], .opened(first), .opened(second))
+        connections.removeAll(at: first.socket)
+        let closed = turn([], .closed(first), .closed(second)) + turn()
+        #expect(closed.map(\.nodes) == [[b]])
+    }
+
     @Test mutating func `names the four largest connections of those with a thousand nodes`() {
         func open(_ descriptor: Int32, nodes: UInt64) {
             let id = Connections.ConnectionID(socket: 0, descriptor: descriptor)

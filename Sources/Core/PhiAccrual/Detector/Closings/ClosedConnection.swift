@@ -9,8 +9,8 @@ package struct ClosedConnection: Hashable, Sendable {
     package var isShared: Bool
     /// A number for the address of the peer, equal for equal addresses; nil if the address is unknown.
     package var peer: UInt64?
-    /// Whether the detector received normally when it read that the connection closed, as `SelfObservation` decides, and
-    /// did not close it itself.
+    /// Whether the detector received normally when it read that the connection closed, as `SelfObservation` decides.
+    /// The connections of a socket that the detector has closed itself are not reported at all.
     package var isReliable: Bool
 
     package init(nodes: [NodeKey], isShared: Bool = false, peer: UInt64? = nil, isReliable: Bool = true) {

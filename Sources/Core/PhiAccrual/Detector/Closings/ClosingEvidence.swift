@@ -4,12 +4,17 @@
 /// close too. So a closing is no evidence if another cause is as likely: the detector did not receive normally, the connection
 /// belonged to several nodes, or many connections closed at once. Otherwise the node gets a short grace to connect again.
 /// Each grace is at least as long as the time in which closings are counted, so the first of many can still be taken back.
+///
+/// These filters protect a verdict that comes within seconds. A node that is silent for its whole timeout needs no such protection.
+/// Its suspicion therefore reports every closing as evidence, except that of a carrier: see `graceLeft`.
 struct ClosingEvidence: Sendable {
     struct Decision {
         /// The nodes whose earlier closings have turned out to be among many.
         var explained: [Int] = []
         /// The node against which this closing is evidence, and the time that it has to connect again.
         var grace: (slot: Int, length: Duration)?
+        /// The nodes of the connection that are suspected already.
+        var suspected: [Int] = []
 
         /// A node that is suspected already keeps its deadlines, and a notice tells of the evidence instead.
         func apply(
@@ -17,17 +22,15 @@ struct ClosingEvidence: Sendable {
             into events: inout [Event]
         ) {
             for slot in explained { clocks.closingExplained(slot, in: nodes, at: now) }
-            guard let grace else { return }
-            if nodes.isSuspectedForSilence(grace.slot) {
-                nodes.emitEvidence(.connectionClosed, grace.slot, grace: grace.length, at: now, into: &events)
-            } else {
-                clocks.closed(grace.slot, grace: grace.length, in: nodes, at: now)
-            }
+            if let grace { clocks.closed(grace.slot, grace: grace.length, in: nodes, at: now) }
+            for slot in suspected { nodes.emitClosing(slot, clocks: clocks, at: now, into: &events) }
         }
     }
 
     /// Publishers and proxies may take this long to connect again.
     static let minGrace = Duration.seconds(1)
+    /// The time to connect again after a closing that was not accepted. It shortens no timeout.
+    private static let plainGrace = Duration.seconds(2)
 
     var recent = RecentClosings()
 
@@ -51,10 +54,10 @@ struct ClosingEvidence: Sendable {
             let last = exchange(&nodes.coldStates[slot].disconnectedAt, with: now.nanoseconds)
             guard nodes.rules(slot).onClose != .never else { continue }
             let isOwnClosing = connection.isReliable && !connection.isShared
+            if nodes[slot].state.isSuspectedAnywhere { decision.suspected.append(slot) }
             // A suspected node is not among the connected nodes, whose closings are counted.
-            if nodes.isSuspectedForSilence(slot), isOwnClosing, !recent.areMany(around: nodes[slot].group, at: now) {
-                candidate = slot
-            }
+            let needsGrace = nodes.isSuspectedForSilence(slot) || nodes.isHeardAgain(slot) && !nodes[slot].isPaused
+            if needsGrace, isOwnClosing, !recent.areMany(around: nodes[slot].group, at: now) { candidate = slot }
             guard nodes[slot].isConnected else { continue }
             if connection.isReliable { nodes[slot].flags.insert(.closed) }
             candidate = isOwnClosing ? slot : nil
@@ -100,6 +103,17 @@ struct ClosingEvidence: Sendable {
         // Beyond the first level's deadline, a grace would only delay the later levels.
         let left = (clocks.deadline(slot, 0, in: nodes)?.expiry ?? .never) - now
         return max(stated, Self.minGrace, min(.nanoseconds(usual.addingSaturated(usual / 2)), left))
+    }
+
+    /// How long a suspected node still has to connect again, until its closed connection is evidence.
+    ///
+    /// - Returns: Nil if no connection has closed since the node's last heartbeat, or if that says nothing about the node.
+    static func graceLeft(_ slot: Int, in nodes: NodeTable, clocks: SilenceClocks, at now: Instant) -> Duration? {
+        guard let closedAt = nodes.disconnectedAt(slot), !nodes[slot].isJob, nodes.rules(slot).onClose != .never
+        else { return nil }
+        if let accepted = clocks.acceptedGraceLeft(slot, in: nodes, at: now) { return accepted }
+        guard nodes.carriers.number(of: slot) == nil else { return nil }
+        return max(.zero, closedAt + plainGrace - now)
     }
 
     // MARK: Returns

@@ -67,7 +67,7 @@ package struct Evidence: Hashable, Sendable {
     package var samples: Int
     /// How long before the verdict the node's connection closed; nil if it is not known to be closed.
     package var disconnected: Int64?
-    /// How long the node still has to connect again, if its timeout has ended before the grace of a closed connection that counts.
+    /// Of a suspicion by timeout: how long the node still has to connect again. Nil unless its closed connection is evidence after that.
     package var graceLeft: Int64?
     /// Consecutive heartbeats in time before trust returned; nil if the first one was enough.
     package var inRow: Int?
@@ -147,6 +147,10 @@ package struct Notice: Hashable, Sendable {
         case connectionClosed = "connection-closed"
         /// The failure of a node was reported while only its silence was known.
         case failureReported = "failure-reported"
+        /// A suspected node is heard, and a level withholds its trust. It is repeated while that lasts.
+        case heardAgain = "heard-again"
+        /// A node that was heard again would be suspected now, if it had been trusted.
+        case silentAgain = "silent-again"
 
         /// Whether the notice concerns the whole group of its node.
         package var concernsGroup: Bool { self == .budgetInfeasible || self == .budgetFeasible }
@@ -163,10 +167,12 @@ package struct Notice: Hashable, Sendable {
     /// What is possible instead, if the budget is infeasible.
     package var shortfall: BudgetShortfall?
     package var pause: Pause?
-    /// At the end of a planned absence: how long the node has been silent, in nanoseconds; nil if it was never heard.
+    /// Of `resumed` and `silentAgain`: how long the node has been silent, in nanoseconds; nil if it was never heard.
     package var silence: Int64?
     /// After a closed connection: how long the node has to connect again, in nanoseconds.
     package var grace: Int64?
+    /// Of `heardAgain`: how long the notice holds unless it is repeated, in nanoseconds.
+    package var validity: Int64?
     package var restart: Restart?
     package var sharedName: SharedName?
     package var finding: JobFinding?

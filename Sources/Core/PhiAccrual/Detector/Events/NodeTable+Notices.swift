@@ -24,11 +24,26 @@ extension NodeTable {
         return coldStates[slot].suspicions.cause(atLevel: 0) == .timeout
     }
 
-    /// Tells of a closed connection or a reported failure of such a node, once in a silence.
+    /// Whether the node is suspected, and no transition has said more about its present silence than its length.
+    private func lacksEvidence(_ slot: Int) -> Bool {
+        guard self[slot].state.isSuspected(atLevel: 0), !self[slot].isJob, !isHeardAgain(slot) else { return false }
+        let suspicions = coldStates[slot].suspicions
+        // If the node was heard since, the cause of its suspicion belongs to an earlier silence.
+        let wasHeard = suspicions.recoveries.first.map { $0.heard > 0 } ?? false
+        return wasHeard || suspicions.cause(atLevel: 0) == .timeout
+    }
+
+    /// Emits the notice `connection-closed`, if the node's connection has closed in its present silence and that is evidence.
+    mutating func emitClosing(_ slot: Int, clocks: SilenceClocks, at now: Instant, into events: inout [Event]) {
+        guard let grace = ClosingEvidence.graceLeft(slot, in: self, clocks: clocks, at: now) else { return }
+        emitEvidence(.connectionClosed, slot, grace: grace, at: now, into: &events)
+    }
+
+    /// Emits a closed connection or a reported failure of a suspected node, once in a silence.
     mutating func emitEvidence(
         _ code: Notice.Code, _ slot: Int, grace: Duration? = nil, at now: Instant, into events: inout [Event]
     ) {
-        guard isSuspectedForSilence(slot), coldStates[slot].emitted.insert(code).inserted else { return }
+        guard lacksEvidence(slot), coldStates[slot].emitted.insert(code).inserted else { return }
         var notice = notice(code, slot, at: now)
         notice.grace = grace?.nanoseconds
         events.append(.notice(notice))

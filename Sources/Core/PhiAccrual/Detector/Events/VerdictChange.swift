@@ -52,8 +52,8 @@ struct VerdictChange {
         if to == .suspected {
             let silence = clocks[slot]
             evidence.cause = evidence.cause ?? nodes.coldStates[slot].suspicions.cause(atLevel: level)
-            if level == 0, evidence.cause == .timeout, !node.isJob, let grace = silence.grace {
-                evidence.graceLeft = max(.zero, grace.end - clocks.reading(slot, node, at: now)).nanoseconds
+            if evidence.cause == .timeout {
+                evidence.graceLeft = ClosingEvidence.graceLeft(slot, in: nodes, clocks: clocks, at: now)?.nanoseconds
             }
             if silence.heldSilence?.delays(level: level) == true { evidence.hold = silence.heldSilence }
             if evidence.cause != .restored, nodes.carriers.number(of: slot) != nil {

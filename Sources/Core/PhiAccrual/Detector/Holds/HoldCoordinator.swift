@@ -70,6 +70,19 @@ struct HoldCoordinator: Sendable {
         return Instant(nanoseconds: holds.heldUntil(fleet.nodes.scopes(of: slot)))
     }
 
+    /// Whether a hold would delay the suspicion of a suspected node if it were trusted. This begins no hold, and changes no later sample.
+    func wouldDelay(_ slot: Int, in fleet: SilentFleet, at due: Instant) -> Bool {
+        guard let rule = fleet.nodes.rules(slot).hold, fleet.hasHoldTimeLeft(slot, at: due.nanoseconds),
+            !fleet.fallsShort(slot), !fleet.isUnheld(slot, at: due.nanoseconds)
+        else { return false }
+        if covers(slot, in: fleet.nodes) { return true }
+        guard fleet.isComparable(slot, under: rule) else { return false }
+        var random = random
+        let verdict = fleet.classify(slot, at: due.nanoseconds, mayWait: false, under: rule, using: &random)
+        if case .massSilence = verdict { return true }
+        return false
+    }
+
     /// Returns whether a hold covers the node. Begins one if its silence is one of many, or if the sample cannot show that yet.
     private mutating func beginHolding(
         _ slot: Int, in fleet: SilentFleet, at due: Int64, into events: inout [Event]

@@ -24,10 +24,15 @@ package struct QueuedHeartbeats: Hashable, Sendable {
             }
             let read = clocks.reading(slot, table[slot], at: since)
             let end = clocks.reading(slot, table[slot], at: now) + (until - now)
-            for level in 0..<table.levelCount where !table[slot].state.isSuspected(atLevel: level) {
+            for level in 0..<table.levelCount {
                 guard let allowance = Allowance.of(slot, level, in: table, after: clocks[slot]) else { continue }
                 let limit = clocks[slot].allowanceStart + allowance.time
-                if limit > read, limit < end { clocks.queued(slot, level, end: end, in: table, at: now) }
+                guard limit > read, limit < end else { continue }
+                if !table[slot].state.isSuspected(atLevel: level) {
+                    clocks.queued(slot, level, end: end, in: table, at: now)
+                } else if level == 0, table.isHeardAgain(slot) {
+                    clocks.postponeSilentAgain(slot, to: end, in: table, at: now)
+                }
             }
         }
     }

@@ -40,6 +40,10 @@ struct Silence: Hashable, Sendable {
     /// How long the node has said that it would be away after its goodbye, as for a reboot.
     var announcedAbsence: Duration?
     var grace: Grace?
+    /// When the grace ends, if the node was suspected already when its connection closed. It moves no deadline.
+    var lateGraceEnd: Duration?
+    /// The notice `silent-again` waits at least until then. It moves no deadline.
+    var silentAgainNotBefore: Duration?
     /// Until when an active hold delays the suspicion.
     var heldUntil: Duration?
     /// When the first hold would have expired, if it ended before that. Further holds delay the suspicion only until then.
@@ -66,6 +70,13 @@ struct Silence: Hashable, Sendable {
             levels[level] = newValue
         }
     }
+
+    mutating func forgetGrace() {
+        grace = nil
+        lateGraceEnd = nil
+    }
+
+    mutating func postponeSilentAgain(to end: Duration) { silentAgainNotBefore = max(end, silentAgainNotBefore ?? end) }
 
     /// The reading until which a hold with this end may delay the suspicion.
     func limitingHold(until end: Duration) -> Duration { min(end, holdLimit ?? end) }

@@ -110,10 +110,27 @@ struct SilenceClocks: Sendable {
         }
     }
 
+    /// When the first level would suspect a node that was heard again, if it trusted the node. It is `never` for other nodes.
+    func silentAgainAt(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
+        guard nodes.isHeardAgain(slot), let deadline = deadline(slot, 0, in: nodes, at: now) else { return .never }
+        let silence = self[slot]
+        let start = origin(slot, nodes[slot], at: now)
+        var due = deadline.suspicion
+        if let notBefore = silence.silentAgainNotBefore { due = max(due, start + notBefore) }
+        if let graceEnd = silence.lateGraceEnd { due = min(due, start + graceEnd) }
+        return due
+    }
+
+    /// What is left of the grace that `ClosingEvidence` has given the node; nil if it has given none.
+    func acceptedGraceLeft(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Duration? {
+        guard let end = self[slot].grace?.end ?? self[slot].lateGraceEnd else { return nil }
+        return max(.zero, end - reading(slot, nodes[slot], at: now))
+    }
+
     /// When the state of the node changes next if it stays silent.
     private func nextChange(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
         if let pause = nodes.coldStates[slot].pause { return pause.until }
-        let end = endOfRetention(slot, in: nodes, at: now)
+        let end = min(endOfRetention(slot, in: nodes, at: now), silentAgainAt(slot, in: nodes, at: now))
         let level = nodes[slot].state.firstUnsuspectedLevel
         guard level < nodes.levelCount, let next = deadline(slot, level, in: nodes, at: now) else { return end }
         return min(end, next.suspicion)
@@ -225,7 +242,7 @@ struct SilenceClocks: Sendable {
     mutating func paused(_ slot: Int, wasPaused: Bool, in nodes: NodeTable, at now: Instant) {
         assert(nodes[slot].isPaused)
         if !wasPaused { self[slot].pausedAt = max(.zero, now - origin(slot, nodes[slot], at: now)) }
-        self[slot].grace = nil
+        self[slot].forgetGrace()
         arm(slot, in: nodes, at: now)
     }
 
@@ -248,23 +265,32 @@ struct SilenceClocks: Sendable {
     }
 
     /// The node's connection has closed, and `ClosingEvidence` takes that as evidence. It never does for a paused node.
+    /// A node that is suspected already keeps its deadlines.
     mutating func closed(_ slot: Int, grace: Duration, in nodes: NodeTable, at now: Instant) {
         assert(!nodes[slot].isPaused && grace > .zero)
-        self[slot].grace = Silence.Grace(start: max(.zero, reading(slot, nodes[slot], at: now)), length: grace)
+        let grace = Silence.Grace(start: max(.zero, reading(slot, nodes[slot], at: now)), length: grace)
+        if !nodes[slot].state.isSuspectedAnywhere {
+            self[slot].grace = grace
+        } else if self[slot].lateGraceEnd == nil {
+            self[slot].lateGraceEnd = grace.end
+        }
         arm(slot, in: nodes, at: now)
     }
 
     /// The closed connection has turned out to be no evidence.
     mutating func closingExplained(_ slot: Int, in nodes: NodeTable, at now: Instant) {
-        guard self[slot].grace != nil else { return }
-        self[slot].grace = nil
+        guard self[slot].grace != nil || self[slot].lateGraceEnd != nil else { return }
+        self[slot].forgetGrace()
         arm(slot, in: nodes, at: now)
     }
 
     /// Another sender may be the restarted node. It gets the time for its next heartbeat, and the old connection is no evidence.
     mutating func contended(_ slot: Int, interval: Duration, in nodes: NodeTable, at now: Instant) {
         let nextHeartbeat = reading(slot, nodes[slot], at: now) + interval
-        self[slot].grace = nil
+        self[slot].forgetGrace()
+        if nodes.isHeardAgain(slot), let timeout = nodes.timeout(slot, 0) {
+            self[slot].postponeSilentAgain(to: nextHeartbeat + .nanoseconds(timeout))
+        }
         for level in 0..<nodes.levelCount where !nodes[slot].state.isSuspected(atLevel: level) {
             guard let timeout = nodes.timeout(slot, level) else { continue }
             self[slot][level].wait(until: nextHeartbeat + .nanoseconds(timeout))
@@ -275,6 +301,18 @@ struct SilenceClocks: Sendable {
     /// A heartbeat may wait in a queue of the service, so the level waits until this reading of the clock.
     mutating func queued(_ slot: Int, _ level: Int, end: Duration, in nodes: NodeTable, at now: Instant) {
         self[slot][level].wait(until: end)
+        arm(slot, in: nodes, at: now)
+    }
+
+    /// A trusted node would not be suspected before this reading of the clock.
+    mutating func postponeSilentAgain(_ slot: Int, to end: Duration, in nodes: NodeTable, at now: Instant) {
+        self[slot].postponeSilentAgain(to: end)
+        arm(slot, in: nodes, at: now)
+    }
+
+    /// The notice `silent-again` was emitted, so only the node's deadlines are left.
+    mutating func silentAgain(_ slot: Int, in nodes: NodeTable, at now: Instant) {
+        assert(!nodes.isHeardAgain(slot), "the notice is emitted once in a silence")
         arm(slot, in: nodes, at: now)
     }
 
@@ -301,6 +339,7 @@ struct SilenceClocks: Sendable {
         if let grace = self[slot].grace, grace.end < present, !nodes[slot].state.isSuspected(atLevel: 0) {
             self[slot].grace?.start = present - grace.length
         }
+        if nodes.isHeardAgain(slot) { self[slot].postponeSilentAgain(to: reconnected) }
         if report.held > 0 { self[slot].heldSilence = report }
         // Only the first hold sets the limit, which later holds of this silence share.
         if !self[slot].wasHeld, release.reason != .undecided { self[slot].holdLimit = present + (release.limit - now) }

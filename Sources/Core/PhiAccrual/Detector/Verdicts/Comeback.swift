@@ -47,5 +47,6 @@ struct Comeback {
             if change.evidence.inRow != nil { nodes.coldStates[slot].emitted.remove(.flapping) }
         }
         change.emit(in: &nodes, clocks: clocks, into: &events)
+        if delayed == nil { WithheldTrust.heard(slot, in: &nodes, at: change.now, into: &events) }
     }
 }

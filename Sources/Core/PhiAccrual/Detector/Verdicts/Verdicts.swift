@@ -59,6 +59,8 @@ struct Verdicts {
             self[recoveryOf: level] = recovery
         }
         guard state.isSuspectedAnywhere else { return }
+        // The notice may have expired in the downtime, so the next heartbeat repeats it.
+        if stored.heardUntil != nil { suspicions.heardUntil = .earliest }
         for level in 0..<levelCount { note(stored.cause(atLevel: level), atLevel: level) }
         for level in 0..<levelCount where state.isSuspected(atLevel: level) && !earlier.isSuspected(atLevel: level) {
             if !rule.isImmediate { countFlap(atLevel: level, at: now) }
@@ -103,9 +105,20 @@ struct Verdicts {
             state.clearSuspicion(atLevel: level)
             if !rule.isImmediate, inRow == nil { inRow = Int(self[recoveryOf: level].heard) }
         }
-        if !state.isSuspectedAnywhere { suspicions.causes = [] }
+        if !state.isSuspectedAnywhere {
+            suspicions.causes = []
+            suspicions.heardUntil = nil
+        }
         return inRow
     }
+
+    /// A notice has said that the suspected node is heard.
+    mutating func noteHeardAgain(until end: Instant) {
+        assert(state.isSuspectedAnywhere, "trust is a transition")
+        suspicions.heardUntil = end
+    }
+
+    mutating func noteSilentAgain() { suspicions.heardUntil = nil }
 
     private mutating func countHeartbeat(atLevel level: Int, inTime: Bool, at now: Instant) -> Bool {
         let rule = rule
@@ -135,8 +148,10 @@ struct Suspicions: Sendable {
     var hasKnownCause = false
     /// Nil unless the newest heartbeat was too old to end the suspicion.
     var delayed: DelayedHeartbeats?
+    /// When the last notice `heard-again` expires; nil if trust or `silent-again` has followed it.
+    var heardUntil: Instant?
 
-    var isEmpty: Bool { causes.isEmpty && recoveries.isEmpty && !hasKnownCause && delayed == nil }
+    var isEmpty: Bool { causes.isEmpty && recoveries.isEmpty && !hasKnownCause && delayed == nil && heardUntil == nil }
 
     func cause(atLevel level: Int) -> Evidence.Cause { level < causes.count ? causes[level] : .timeout }
 }

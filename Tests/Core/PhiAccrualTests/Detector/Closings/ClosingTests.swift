@@ -348,7 +348,7 @@ import Testing
         var nodes = ConnectedNodes(["0"], recovery: rule)
         nodes.close("0", at: nodes.now)
         #expect(nodes.watch.advance(to: nodes.now + .seconds(2)).count == 1)
-        #expect(nodes.receive("0", at: nodes.now + .seconds(3)).isEmpty)
+        #expect(nodes.receive("0", at: nodes.now + .seconds(3)) == [.notice(.heardAgain, at: nodes.now)])
         #expect(nodes.receive("0", at: nodes.now + .seconds(1)).count == 1)
         nodes.close("0", at: nodes.now)
         #expect(nodes.watch.advance(to: nodes.now + .seconds(9)).contains { $0.isFlapping })

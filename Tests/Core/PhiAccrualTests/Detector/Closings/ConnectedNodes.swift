@@ -48,6 +48,12 @@ struct ConnectedNodes {
             nodes: names.map { .named($0) }, isShared: isShared, peer: peer, isReliable: isReliable)
         return apply(.closing(connection, at: Instant(nanoseconds: instant)))
     }
+    /// These nodes are heard through one relay.
+    mutating func carry(_ names: [String]) {
+        let since = Instant(nanoseconds: now)
+        let relay = CarrierConnection(id: 1, carrier: Carrier(keyName: nil, address: "10.0.0.5"), since: since)
+        apply(.carrier(.carried(names.map { .named($0) }, by: relay), at: since))
+    }
     @discardableResult
     mutating func apply(_ input: DetectorInput) -> [Emitted] {
         var events: [Event] = []

@@ -22,13 +22,30 @@ import Testing
         }
     }
 
-    @Test func `gives none if it is no evidence`() {
-        var unheeded = nodes(onClose: .never)
-        #expect(unheeded.close("0", at: unheeded.now).isEmpty)
-        var nodes = nodes()
-        #expect(nodes.close("0", at: nodes.now, isShared: true).isEmpty)
-        #expect(nodes.close("0", at: nodes.now, isReliable: false).isEmpty)
-        for name in Self.names.dropFirst() { nodes.close(name, at: nodes.now) }
+    @Test(arguments: ["accepted", "unreliable", "shared", "many", "paused"])
+    func `gives the notice with the accepted grace, or with two seconds`(reason: String) {
+        var nodes = nodes(onClose: .time(.seconds(7)))
+        let now = Instant(nanoseconds: nodes.now)
+        if reason == "many" { for name in Self.names.dropFirst() { nodes.close(name, at: nodes.now) } }
+        if reason == "paused" {
+            nodes.apply(.pause(.named("0"), until: now + .seconds(9), reason: "", endsWhenHeard: false, at: now))
+        }
+        let connection = ClosedConnection(
+            nodes: [.named("0")], isShared: reason == "shared", isReliable: reason != "unreliable")
+        var events: [Event] = []
+        nodes.watch.detector.close(connection, at: now, into: &events)
+        let graces: [Int64?] = events.map { if case .notice(let notice) = $0 { notice.grace } else { nil } }
+        #expect(graces == [.seconds(reason == "accepted" ? 7 : 2)])
+    }
+
+    @Test func `gives none if closings are turned off`() {
+        var nodes = nodes(onClose: .never)
         #expect(nodes.close("0", at: nodes.now).isEmpty)
+    }
+
+    @Test func `gives none if it is a carrier's`() {
+        var nodes = nodes()
+        nodes.carry(["0", "1"])
+        #expect(nodes.close("0", "1", at: nodes.now, isShared: true).isEmpty)
     }
 }

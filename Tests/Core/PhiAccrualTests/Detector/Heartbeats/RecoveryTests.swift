@@ -13,7 +13,7 @@ import Testing
 
     @Test func `takes the configured number of consecutive heartbeats`() {
         var (watch, now) = suspecting(RecoveryRule(minConsecutive: 3))
-        #expect(watch.receive("a", 100, at: now).isEmpty)
+        #expect(watch.receive("a", 100, at: now) == [.notice(.heardAgain, at: now)])
         #expect(watch.receive("a", 101, at: now + .milliseconds(100)).isEmpty)
         let third = now + .milliseconds(200)
         #expect(watch.receive("a", 102, at: third) == [.change("a", .suspected, .trusted, at: third)])
@@ -24,8 +24,8 @@ import Testing
         watch.receive("a", 100, at: now)
         watch.receive("a", 101, at: now + .milliseconds(100))
         let late = try #require(watch.deadline("a")) + 1
-        #expect(watch.advance(to: late).isEmpty)
-        #expect(watch.receive("a", 102, at: late).isEmpty)
+        #expect(watch.advance(to: late) == [.notice(.silentAgain, at: late - 1)])
+        #expect(watch.receive("a", 102, at: late) == [.notice(.heardAgain, at: late)])
         #expect(watch.receive("a", 103, at: late + .milliseconds(100)).isEmpty)
         #expect(watch.receive("a", 104, at: late + .milliseconds(200)).count == 1)
     }
@@ -36,7 +36,7 @@ import Testing
         let (start, due) = (watch.lastArrival + .milliseconds(50), try #require(watch.deadline("a")))
         watch.detector.ignoreSilence(from: Instant(nanoseconds: start), to: Instant(nanoseconds: start + .seconds(5)))
         let third = due + .seconds(5)
-        #expect(watch.advance(to: third).isEmpty)
+        #expect(watch.advance(to: third - 1).isEmpty)
         #expect(watch.receive("a", 102, at: third) == [.change("a", .suspected, .trusted, at: third)])
     }
     @Test func `takes longer for a node that flaps, but still ends in trust`() throws {
@@ -50,6 +50,7 @@ import Testing
             number += 1
         }
         // Suspected and trusted twice. The third time it is not trusted at once, and a notice reports it.
+        #expect(emitted.popLast() == .notice(.heardAgain, at: now))
         #expect(
             emitted.count == 6
                 && emitted.dropLast().last.map { if case .notice(.flapping, _) = $0 { true } else { false } } ?? false)
