@@ -94,7 +94,7 @@ struct Fleet: Sendable {
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
     var failedRuns: [Slot: FailedRun] = [:]
-    /// When the last pause of a job ended.
+    /// When each node was last paused or resumed.
     var resumptions: [Slot: Instant] = [:]
     private var nodes: [Node] = []
     private var freeSlots: [Slot] = []

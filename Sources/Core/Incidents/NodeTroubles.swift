@@ -384,7 +384,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         let isPaused = pauses[identity] != nil
         if fleet[slot].isPaused != isPaused {
-            fleet.noteChangeOfPause(of: slot, at: now)
+            fleet.resumptions[slot] = now
             fleet.change(slot, at: now) { node in
                 node.isPaused = isPaused
                 node.isBackInPause = false

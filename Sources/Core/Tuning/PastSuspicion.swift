@@ -19,6 +19,9 @@ package struct PastSuspicion: Hashable, Sendable {
     package private(set) var grounds: SuspicionGrounds
     /// Nil while it lasts.
     private(set) var end: End?
+    /// Whether it is a further silence within one suspicion of the detector. It has its own alert, but is no new suspicion.
+    private(set) var isRenewal = false
+    private var hasRestarted = false
 
     /// Nil unless the change begins a suspicion.
     package init?(_ change: SuspicionChange, at time: Int64) {
@@ -29,6 +32,13 @@ package struct PastSuspicion: Hashable, Sendable {
         self.grounds = grounds
     }
 
+    /// The further silence of a node that was heard, and is still suspected.
+    func renewed(on grounds: SuspicionGrounds, at time: Int64) -> PastSuspicion? {
+        var next = PastSuspicion(.began(sender, timeout: nil, grounds), at: time)
+        next?.isRenewal = true
+        return next
+    }
+
     // MARK: What can happen
 
     /// Has no effect once the suspicion is over.
@@ -36,7 +46,9 @@ package struct PastSuspicion: Hashable, Sendable {
         guard end == nil else { return }
         switch change {
         // A detector that has lost its events repeats its verdicts.
-        case .began: break
+        case .began, .silentAgain: break
+        case .restarted: hasRestarted = true
+        case .heardAgain: finish(hasRestarted ? .restarted : .returned(wasSentInTime: false), at: time)
         case .evidence(let grace):
             // A cluster also keeps the notices about earlier suspicions.
             guard time >= start else { return }

@@ -25,6 +25,12 @@ package enum SuspicionChange: Hashable, Sendable {
     case evidence(grace: Int64)
     /// - wasSentInTime: Whether the node had kept sending, so that the network caused its silence; nil without send times.
     case heard(Sender, wasSentInTime: Bool?)
+    /// The node is heard, but stays suspected because of `damping` or `trust_again_after`.
+    case heardAgain
+    /// Such a node has fallen silent again.
+    case silentAgain(SuspicionGrounds)
+    /// A new process has the node's name.
+    case restarted
     /// The node said goodbye, or was paused or forgotten.
     case closed
 
@@ -76,6 +82,9 @@ package enum SuspicionChange: Hashable, Sendable {
     init?(_ notice: Notice) {
         switch notice.code {
         case .paused: self = .closed
+        case .heardAgain: self = .heardAgain
+        case .silentAgain: self = .silentAgain(SuspicionGrounds(silence: notice.silence ?? 0))
+        case .restarted: self = .restarted
         case .connectionClosed, .failureReported: self = .evidence(grace: notice.grace ?? 0)
         default: return nil
         }

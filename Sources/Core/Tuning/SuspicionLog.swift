@@ -29,11 +29,16 @@ package struct SuspicionLog: Sendable {
     package mutating func apply(_ change: SuspicionChange, of node: NodeIdentity, at time: Int64) {
         if let last = nodes[node]?.indices.last, nodes[node]?[last].isOver == false {
             nodes[node]?[last].apply(change, at: time)
-        } else if let new = PastSuspicion(change, at: time) {
+        } else if let new = suspicion(begunBy: change, of: node, at: time) {
             nodes[node, default: []].append(new)
             additions += 1
             if additions > capacity / 4 { dropExcess() }
         }
+    }
+
+    private func suspicion(begunBy change: SuspicionChange, of node: NodeIdentity, at time: Int64) -> PastSuspicion? {
+        guard case .silentAgain(let grounds) = change else { return PastSuspicion(change, at: time) }
+        return nodes[node]?.last?.renewed(on: grounds, at: time)
     }
 
     /// Applies an event of a detector whose instants differ from those of the log by `offset`.
@@ -132,7 +137,10 @@ package struct SuspicionLog: Sendable {
     /// The nodes with the most suspicions, in descending order, and then by name.
     package func worstNodes(limit: Int, where isCounted: (NodeIdentity) -> Bool) -> [(node: String, suspicions: Int)] {
         let all = nodes.filter { isCounted($0.key) }.map {
-            (node: $0.key.description, suspicions: $0.value.count + (dropped[$0.key]?.suspicions ?? 0))
+            (
+                node: $0.key.description,
+                suspicions: $0.value.count { !$0.isRenewal } + (dropped[$0.key]?.suspicions ?? 0)
+            )
         }
         return Array(all.sorted { ($1.suspicions, $0.node) < ($0.suspicions, $1.node) }.prefix(limit))
     }

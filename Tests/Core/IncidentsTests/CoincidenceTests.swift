@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTuning
 import Testing
 
 @testable import PhiIncidents
@@ -50,10 +51,12 @@ extension Watch {
     {
         let now = Instant(nanoseconds: 0)
         let time = Timestamp(unixNanoseconds: 0)
-        var fleet = Fleet(domainNames: nil)
+        var fleet = Fleet(IncidentSettings(), at: Moment(now: now, time: time))
         for (index, name) in strangers(1...20).enumerated() {
             let verdict = NodeVerdict(identity(name), index < 4 ? .suspected : .trusted, since: time)
-            fleet.change(fleet.slot(for: verdict.node), at: now) { $0.verdict = verdict.verdict }
+            let slot = fleet.slot(for: verdict.node)
+            if index < 4 { fleet[clock: slot] = AlertClock(began: now, knownAt: now, lastHeard: now) }
+            fleet.change(slot, at: now) { $0.adopt(verdict) }
         }
         let wave = Wave(time: time, now: now, due: Set(0..<Fleet.Slot(due)))
         #expect(wave.matches(among: [0, 1, 2, 3], mostlyDown: [], in: fleet).flatMap(\.nodes).count == joined)

@@ -160,7 +160,7 @@ import Testing
             watch.set([rack[0]], .trusted, at: time)
             watch.set([rack[0]], .suspected, at: time + 7)
         }
-        #expect(watch.opened.map(\.kind) == [.domain, .unstable] && watch.messages.count <= 8)
+        #expect(watch.opened.map(\.kind) == [.domain] && watch.messages.count <= 8, "\(watch.lines)")
     }
 
     @Test mutating func `is silenced only if all its nodes are paused`() {

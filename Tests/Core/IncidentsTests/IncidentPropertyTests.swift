@@ -106,7 +106,11 @@ private struct Coverage {
             let parent = random.next() % 3 == 0 ? names.randomElement(using: &random) : nil
             return ["rack": "\(random.next() % 4)", "parent": parent].compactMapValues { $0 }
         }
-        var watch = Watch(Dictionary(uniqueKeysWithValues: names.map { ($0, labels()) })) { $0.minTrusted = ["g1": 6] }
+        var watch = Watch(Dictionary(uniqueKeysWithValues: names.map { ($0, labels()) })) {
+            $0.minTrusted = ["g1": 6]
+            // A stated wait is exact, whatever the groups learn about stalls.
+            $0.after = .seconds(10)
+        }
         var (time, coverage) = (0.0, Coverage())
         for _ in 0..<150 {
             time += [0, 0.5, 3, 20].randomElement(using: &random) ?? 0

@@ -49,7 +49,7 @@ import Testing
         #expect(messages("timeout", lateSeconds: 0, heldSeconds: 30).isEmpty)
     }
 
-    @Test(arguments: [(600.0, 8000.0), (4000, 5003)])
+    @Test(arguments: [(600.0, 8000.0), (4000, 5010)])
     func `waits only for the rest of a long wait`(lateSeconds: Double, alertAt: Double) {
         #expect(
             messages("timeout", lateSeconds: lateSeconds, lasting: 9000, after: .seconds(3600)).first?.at == alertAt)

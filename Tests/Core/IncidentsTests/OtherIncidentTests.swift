@@ -76,8 +76,8 @@ import Testing
             watch.set(["web/web-1"], .trusted, at: time + 15)
         }
         #expect(
-            watch.opened.count == 5
-                && watch.lines.last == "170 opened: web/web-1 is flapping: it keeps failing and coming back")
+            watch.opened.count == 4
+                && watch.lines.last == "130 opened: web/web-1 is flapping: it keeps failing and coming back")
         watch.set(["web/web-1"], .suspected, at: 3600)
         watch.run(to: 9999)
         #expect(
@@ -85,7 +85,7 @@ import Testing
                 && watch.tracker.open.count == 1)
     }
 
-    @Test mutating func `that dies keeps its incident until the next one opens`() {
+    @Test mutating func `that dies alerts after the usual wait`() {
         for time in stride(from: 0.0, to: 20, by: 4) {
             watch.set(["web/web-1"], .suspected, at: time)
             watch.set(["web/web-1"], .trusted, at: time + 2)
@@ -93,7 +93,7 @@ import Testing
         watch.set(["web/web-1"], .suspected, at: 20)
         watch.run(to: 999)
         let steps = watch.messages.map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
-        #expect(steps == ["28 opened unstable", "80 opened node", "80 closed unstable"])
+        #expect(steps == ["28 opened unstable", "30 opened node", "30 closed unstable", "110 changed node"])
     }
 
     @Test(arguments: [true, false]) mutating func `is not one whose restarts are planned`(saysGoodbye: Bool) {
@@ -107,15 +107,24 @@ import Testing
         #expect(watch.lines == [])
     }
 
-    @Test(arguments: [true, false], [true, false])
-    mutating func `that is damped is down only after five minutes`(isHeard: Bool, isNoticeFirst: Bool) {
+    @Test(arguments: [true, false]) mutating func `that is damped is down while it is silent`(isNoticeFirst: Bool) {
         if isNoticeFirst { watch.notice("flapping", about: "web/web-1", at: 0) }
         watch.set(["web/web-1"], .suspected, at: 0)
         if !isNoticeFirst { watch.notice("flapping", about: "web/web-1", at: 0) }
-        if isHeard { watch.set(["web/web-1"], .trusted, at: 70) }
-        watch.run(to: 999)
-        #expect(watch.messages.map(\.incident.kind) == [.unstable] + (isHeard ? [] : [.node]) + [.unstable])
-        #expect(watch.messages.map(\.at) == (isHeard ? [10, 370] : [10, 300, 300]))
+        watch.run(to: 20)
+        #expect(watch.messages.map(\.incident.kind) == [.node] && watch.messages.map(\.at) == [10])
+    }
+
+    @Test mutating func `that is damped gets a warning while it is heard, and an alert when it dies`() {
+        watch.set(["web/web-1"], .suspected, at: 0)
+        watch.notice("flapping", about: "web/web-1", at: 0)
+        for time in [2.0, 30, 60] {
+            watch.notice("heard-again", about: "web/web-1", at: time) { $0.numbers["seconds"] = 90 }
+        }
+        watch.notice("silent-again", about: "web/web-1", at: 80)
+        watch.run(to: 100)
+        let steps = watch.messages.map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
+        #expect(steps == ["10 opened unstable", "90 opened node", "90 closed unstable"])
     }
 
     @Test mutating func `shares an incident with many of its group`() {

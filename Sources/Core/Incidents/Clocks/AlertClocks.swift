@@ -63,6 +63,13 @@ extension Fleet {
         return now < end && end > clock.began + (alerts.waits.stated[.everyone] ?? AlertWaits.usual)
     }
 
+    /// Whether the node waits for the minute of a stall, and that minute is not about to end.
+    func mayBeStalling(_ slot: Slot, at now: Instant) -> Bool {
+        guard let clock = self[clock: slot], clock.openedAt == nil else { return false }
+        let wait = clock.endOfWaits(rules(for: slot))
+        return wait.reason == .stalls && wait.until > now + IncidentTiming.settling
+    }
+
     /// Asks the detector for the next failed probe of a node, unless one has failed since this instant.
     /// - Returns: Until when that result is awaited; nil if it is not.
     @discardableResult

@@ -18,8 +18,9 @@ extension NodeTroubles {
             clock.noteNextRun(endingBy: suspectedAt + time)
         }
         if fleet[clock: slot] == nil { fleet[clock: slot] = clock }
-        if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse() }
-        if pauses[verdict.node] != nil { fleet[clock: slot]?.noteUntypical() }
+        if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse(as: clock) }
+        let wasPaused = pauses[verdict.node] != nil || fleet.resumptions[slot] ?? .earliest > began - verdict.silence
+        if wasPaused { fleet[clock: slot]?.noteUntypical() }
         let evidence = [verdict.grounds.timeOfEvidence(ifBegunAt: suspectedAt), evidenceOfFirstLevel[verdict.node]]
         for instant in evidence.compactMap(\.self) { fleet[clock: slot]?.noteEvidence(at: instant) }
     }
@@ -78,9 +79,9 @@ extension NodeTroubles {
 
     /// The node has become a member of an outage.
     mutating func noteOpening(of slot: Slot, at now: Instant) {
-        let isShared = outages.table.causes[slot] != .node(fleet[slot].identity) || fleet.isDownWithFamily(slot)
-        if isShared { fleet[clock: slot]?.noteEvidence(at: .earliest) }
-        if fleet[clock: slot]?.openedAt == nil, !fleet[slot].isPaused { fleet.flapping[slot]?.noteAlert() }
+        let isOwn = outages.table.causes[slot] == .node(fleet[slot].identity)
+        if !isOwn || fleet.isDownWithFamily(slot) { fleet[clock: slot]?.noteEvidence(at: .earliest) }
+        if isOwn, fleet[clock: slot]?.openedAt == nil, !fleet[slot].isPaused { fleet.flapping[slot]?.noteAlert() }
         fleet[clock: slot]?.noteOpening(at: now)
         unstable.remove(slot, .merged, in: fleet)
         setTimer(of: slot, at: now)

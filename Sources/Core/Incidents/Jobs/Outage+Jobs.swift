@@ -25,11 +25,6 @@ extension Fleet {
         return nodes.filter { !self[$0].isJob || alike[self[$0].cause]?.count ?? 0 >= DomainSearch.minNodes }
     }
 
-    /// Notes the time at which the pause of a job begins or ends. `timeForNextRun` needs it.
-    mutating func noteChangeOfPause(of slot: Slot, at now: Instant) {
-        if self[slot].isJob { resumptions[slot] = now }
-    }
-
     /// The wait counts from the bad run, also if that comes to light late. The time of a pause does not count.
     func startOfTrouble(ofJob slot: Slot, _ verdict: NodeVerdict, suspectedAt: Instant) -> Instant {
         guard !self[slot].isPaused else { return suspectedAt }

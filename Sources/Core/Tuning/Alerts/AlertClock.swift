@@ -55,9 +55,9 @@ package struct AlertClock: Hashable, Sendable {
     package let began: Instant
     /// When this observer learned of the suspicion. That is later after a restart, or if a run comes to light late.
     package let knownAt: Instant
-    private let lastHeard: Instant
+    private var lastHeard: Instant
     /// The part of the node's earlier silences that it had not yet made up for when it was last heard.
-    private let carriedSilence: Duration
+    private var carriedSilence: Duration
     private let isJob: Bool
 
     /// From when on more than silence speaks against the node. It is in the future while a closed connection has its grace.
@@ -127,7 +127,9 @@ package struct AlertClock: Hashable, Sendable {
     package mutating func noteReturn(at instant: Instant) { backAt = max(instant, began) }
 
     /// The node has failed again before its alert was over.
-    package mutating func noteRelapse() {
+    /// - Parameter next: The clock that the new suspicion would have got; nil if the return has only turned out to be wrong.
+    package mutating func noteRelapse(as next: AlertClock? = nil) {
+        if let next { (lastHeard, carriedSilence) = (next.lastHeard, next.carriedSilence) }
         if let restart = restartedAt.take() { noteEvidence(at: restart) }
         backAt = nil
     }

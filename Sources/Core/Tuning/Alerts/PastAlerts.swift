@@ -17,6 +17,7 @@ struct PastAlerts {
         let node: NodeIdentity
         /// When the real suspicion began, in nanoseconds.
         let realStart: Int64
+        let isRenewal: Bool
         let clock: AlertClock
         /// Nil unless it was a stall.
         let endOfStall: Int64?
@@ -71,7 +72,8 @@ struct PastAlerts {
             if group.isDown(at: due.nanoseconds) { clock.noteEvidence(at: due) }
             debt = clock.debt ?? debt
             let endOfStall = clock.isStall(rules) ? clock.backAt?.nanoseconds : nil
-            return Entry(node: node, realStart: real.start, clock: clock, endOfStall: endOfStall)
+            return Entry(
+                node: node, realStart: real.start, isRenewal: real.isRenewal, clock: clock, endOfStall: endOfStall)
         }
     }
 
@@ -108,7 +110,7 @@ struct PastAlerts {
             }
             let counted = all.filter { period.contains($0.realStart) }.sorted { $0.clock.began < $1.clock.began }
             let ownStalls = all.compactMap(\.endOfStall).sorted()
-            suspicions += counted.count
+            suspicions += counted.count { !$0.isRenewal }
             alerts += self.alerts(among: counted, ownStalls: ownStalls, in: group) { minimums[$0] == nil }
         }
         return (suspicions, alerts)

@@ -11,7 +11,7 @@ extension ClusterMember {
 
     /// Whether `nextTransaction` may find something without a further change.
     var hasWork: Bool {
-        let hasNotices = !notices.pending.isEmpty || heardAgain.hasUnwritten
+        let hasNotices = !notices.pending.isEmpty || notices.heardAgain.hasUnwritten
         return isRegistered && (hasNotices || !pending.isEmpty || !pendingGroups.isEmpty)
     }
 

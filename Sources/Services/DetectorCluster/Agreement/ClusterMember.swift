@@ -35,7 +35,6 @@ struct ClusterMember: Sendable {
     /// When it last connected to etcd.
     private(set) var connected = Instant(nanoseconds: 0)
     private(set) var notices = PendingNotices()
-    private(set) var heardAgain = HeardAgainNotices()
     private var packer = OwnTransition.Packer()
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
@@ -88,7 +87,10 @@ struct ClusterMember: Sendable {
 
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
         guard let node = event.node else { return }
-        if let notice = NodeNotice(event) { return receive(notice, at: now) }
+        if let notice = NodeNotice(event) {
+            if notice.change == .relabelled { table[own: node]?.apply(relabelling: notice) }
+            return notices.append(notice, heardAt: isWatched(node) ? now : nil)
+        }
         guard isWatched(node) else { return }
         switch event {
         case .transition(let transition):
@@ -98,7 +100,7 @@ struct ClusterMember: Sendable {
             var local = table[own: node] ?? LocalNode(levels: levels.count)
             local.apply(transition, level: level, packer: &packer, at: now)
             table[own: node] = local
-            if level == 0, now != nil { heardAgain.note(own: transition, of: node) }
+            if level == 0, now != nil { notices.heardAgain.note(own: transition, of: node) }
             if transition.showsHeartbeat { hearing.noteHeartbeat() }
         case .notice(let notice):
             if case .paused = notice.meaning, let now { pauses.insert(node, at: now) }
@@ -118,23 +120,6 @@ struct ClusterMember: Sendable {
         examineSoon(node, isUrgent: event.kind == .notice)
     }
 
-    /// - Parameter now: Nil if an earlier run published it.
-    private mutating func receive(_ notice: NodeNotice, at now: Instant?) {
-        let node = notice.node
-        switch notice.change {
-        case .heardAgain(let seconds):
-            guard let now, isWatched(node) else { return }
-            notices.dropEvidence(against: node)
-            heardAgain.noteHeard(node, seconds: seconds, at: now)
-        case .silentAgain(let silence):
-            if now != nil, isWatched(node) { heardAgain.noteSilent(node, silenceSeconds: silence) }
-        case .relabelled:
-            table[own: node]?.apply(relabelling: notice)
-            notices.append(notice)
-        default: notices.append(notice)
-        }
-    }
-
     private mutating func note(_ silence: ClusterLink.Silence?, of node: NodeIdentity) {
         if let arrival = silence?.lastArrival { noteHeartbeat(of: node, at: arrival) }
         if let silence, table[own: node]?.missedGoodbye == .asked {
@@ -143,7 +128,7 @@ struct ClusterMember: Sendable {
         }
         // While the detector does not listen, heartbeats may wait in its queues.
         guard notListeningSince == nil else { return }
-        if let arrival = silence?.lastArrival { heardAgain.noteHeartbeat(of: node, at: arrival) }
+        if let arrival = silence?.lastArrival { notices.heardAgain.noteHeartbeat(of: node, at: arrival) }
         if pauses.note(silence, of: node, level: presenceLevel ?? 0) { examineSoon(node, isUrgent: true) }
     }
 
@@ -180,7 +165,7 @@ struct ClusterMember: Sendable {
     /// An event of the cluster's feed.
     mutating func receive(common event: EventMessage, at now: Instant) {
         notices.note(common: event, at: now)
-        heardAgain.note(common: event, firstLevel: levels[0], at: now)
+        notices.heardAgain.note(common: event, firstLevel: levels[0], at: now)
         notices.dropFailure(quotedIn: event, own: table)
         table.receive(common: event, at: now)
     }
@@ -190,7 +175,7 @@ struct ClusterMember: Sendable {
         for event in state {
             notices.note(common: event, at: nil)
             let age = max(0, time.unixNanoseconds.subtractingSaturated(event.place.at.unixNanoseconds))
-            heardAgain.note(common: event, firstLevel: levels[0], age: .nanoseconds(age), at: now)
+            notices.heardAgain.note(common: event, firstLevel: levels[0], age: .nanoseconds(age), at: now)
         }
         table.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)
     }
@@ -199,7 +184,7 @@ struct ClusterMember: Sendable {
     mutating func noticesToWrite(at now: Instant) -> [NodeNotice] {
         notices.dropOutdated(in: table)
         // A closed connection or a reported failure follows the `silent-again` that it has caused.
-        return heardAgain.notices(at: now) + notices.pending
+        return notices.heardAgain.notices(at: now) + notices.pending
     }
 
     /// Continues with a new copy of all keys.
@@ -267,8 +252,7 @@ struct ClusterMember: Sendable {
         nextSweep = now + .seconds(1)
         doubts.advance(to: now)
         notices.advance(to: now)
-        heardAgain.advance(to: now)
-        requests += heardAgain.contradictedNodes.map(ClusterLink.Request.reportSilence)
+        requests += notices.heardAgain.contradictedNodes.map(ClusterLink.Request.reportSilence)
         pendingGroups.formUnion(waits.lostCandidates.keys)
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)

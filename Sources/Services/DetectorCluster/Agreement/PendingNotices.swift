@@ -15,8 +15,21 @@ struct PendingNotices: Sendable {
     /// When the feed had the notices that this detector has not had yet.
     private var foreign: [NodeNotice: [Instant]] = [:]
 
-    mutating func append(_ notice: NodeNotice) {
-        if foreign[notice.essence]?.popLast() == nil, pending.count < Self.maxCount { pending.append(notice) }
+    var heardAgain = HeardAgainNotices()
+
+    /// - Parameter now: Nil if this detector does not watch the node, or if an earlier run published the notice.
+    mutating func append(_ notice: NodeNotice, heardAt now: Instant? = nil) {
+        switch notice.change {
+        case .heardAgain(let seconds):
+            guard let now else { return }
+            // The evidence is about a silence that has ended.
+            pending.removeAll { $0.node == notice.node && $0.confirmsSuspicion }
+            heardAgain.noteHeard(notice.node, seconds: seconds, at: now)
+        case .silentAgain(let silence):
+            if now != nil { heardAgain.noteSilent(notice.node, silenceSeconds: silence) }
+        default:
+            if foreign[notice.essence]?.popLast() == nil, pending.count < Self.maxCount { pending.append(notice) }
+        }
     }
 
     /// - Parameter now: Nil if the event is a part of the state, and may be old.
@@ -39,11 +52,6 @@ struct PendingNotices: Sendable {
         if case .runFailed(reason, _) = pending[index].change { pending.remove(at: index) }
     }
 
-    /// The node is heard again, so the evidence is about a silence that has ended.
-    mutating func dropEvidence(against node: NodeIdentity) {
-        pending.removeAll { $0.node == node && $0.confirmsSuspicion }
-    }
-
     /// A notice that comes late must not undo what has happened since.
     mutating func dropOutdated(in table: FleetTable) {
         pending.removeAll { notice in
@@ -55,6 +63,7 @@ struct PendingNotices: Sendable {
     }
 
     mutating func advance(to now: Instant) {
+        heardAgain.advance(to: now)
         foreign = foreign.mapValues { $0.filter { now - $0 < Self.memory } }.filter { !$0.value.isEmpty }
     }
 }

@@ -23,8 +23,6 @@ import Testing
                 lastHeard: instant(9), countsFrom: instant(10), heartbeatDue: instant(11), missedEarlier: 12),
             changedAt: instant(13), retainedSince: instant(14), wasRenewed: true)
         silence[1] = .init(grantedTime: .nanoseconds(15), notBefore: .nanoseconds(16))
-        silence.lateGraceEnd = .nanoseconds(23)
-        silence.silentAgainNotBefore = .nanoseconds(24)
         silence.peers.wait = .nanoseconds(18) ..< .nanoseconds(19)
         let key = NodeKey(rawValue: 20)
         silence.peers.add(PeerAnswer(peer: key, node: key, incarnation: 0, sequence: 0, silence: 21), isLater: true)
@@ -81,6 +79,8 @@ import Testing
         golden.add(
             "clock, every field",
             bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
+        let heardAgain = Silence(lateGraceEnd: .nanoseconds(23), silentAgainNotBefore: .nanoseconds(24))
+        golden.add("clock of a node that is heard again", bytes(StoredClock(silence: heardAgain)))
         var stalls = RegularStalls()
         for _ in 0..<3 {
             stalls.observe(Arrival(gap: .seconds(100), step: 1), isStall: false)

@@ -186,3 +186,11 @@ extension NodeTable {
         return self[slot].expectedGap
     }
 }
+
+extension SilenceClocks {
+    /// What is left of the grace that `ClosingEvidence` has given the node; nil if it has given none.
+    func acceptedGraceLeft(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Duration? {
+        guard let end = self[slot].grace?.end ?? self[slot].lateGraceEnd else { return nil }
+        return max(.zero, end - reading(slot, nodes[slot], at: now))
+    }
+}

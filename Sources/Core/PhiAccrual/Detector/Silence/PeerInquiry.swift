@@ -99,3 +99,9 @@ extension PeerInquiry: BinaryCodable {
         }
     }
 }
+
+extension SilenceClocks {
+    func isConfirmed(_ slot: Int, in nodes: NodeTable) -> Bool {
+        self[slot].peers.agreed(to: nodes.timeout(slot, 0)) >= nodes.rules(slot).confirmations
+    }
+}

@@ -29,3 +29,11 @@ enum Retention {
         return max(start + retention, silence.changedAt, node.arrivedAt)
     }
 }
+
+extension SilenceClocks {
+    func endOfRetention(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
+        Retention.end(of: slot, in: nodes, after: self[slot]) {
+            deadline(slot, nodes.levelCount - 1, in: nodes, at: now)
+        }
+    }
+}

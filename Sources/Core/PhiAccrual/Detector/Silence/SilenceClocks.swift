@@ -104,29 +104,6 @@ struct SilenceClocks: Sendable {
         return Instant(nanoseconds: origin(slot, node, at: now).nanoseconds.addingSaturated(timeout))
     }
 
-    func endOfRetention(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
-        Retention.end(of: slot, in: nodes, after: self[slot]) {
-            deadline(slot, nodes.levelCount - 1, in: nodes, at: now)
-        }
-    }
-
-    /// When the first level would suspect a node that was heard again, if it trusted the node. It is `never` for other nodes.
-    func silentAgainAt(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
-        guard nodes.isHeardAgain(slot), let deadline = deadline(slot, 0, in: nodes, at: now) else { return .never }
-        let silence = self[slot]
-        let start = origin(slot, nodes[slot], at: now)
-        var due = deadline.suspicion
-        if let notBefore = silence.silentAgainNotBefore { due = max(due, start + notBefore) }
-        if let graceEnd = silence.lateGraceEnd { due = min(due, start + graceEnd) }
-        return due
-    }
-
-    /// What is left of the grace that `ClosingEvidence` has given the node; nil if it has given none.
-    func acceptedGraceLeft(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Duration? {
-        guard let end = self[slot].grace?.end ?? self[slot].lateGraceEnd else { return nil }
-        return max(.zero, end - reading(slot, nodes[slot], at: now))
-    }
-
     /// When the state of the node changes next if it stays silent.
     private func nextChange(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
         if let pause = nodes.coldStates[slot].pause { return pause.until }
@@ -157,17 +134,6 @@ struct SilenceClocks: Sendable {
     func isOverdue(_ slot: Int, _ level: Int, in nodes: NodeTable, at now: Instant) -> Bool {
         guard let deadline = deadline(slot, level, in: nodes, at: now) else { return false }
         return max(.zero, now - origin(slot, nodes[slot], at: now)) > deadline.limit
-    }
-
-    /// When the node was last heard, by this detector or in an earlier run. Heartbeats that were too old do not count.
-    func lastHeard(_ slot: Int, in nodes: NodeTable) -> Instant {
-        let node = nodes[slot]
-        if node.state.isSuspectedAnywhere, let delayed = nodes.coldStates[slot].suspicions.delayed {
-            return Instant(nanoseconds: delayed.lastCounted)
-        }
-        guard let restart = clocks[slot].silence.first?.restart else { return node.arrivedAt }
-        let lastRun = node.state.isWatched ? nodes.lastRun(slot) : nil
-        return min(node.arrivedAt, lastRun ?? restart.lastHeard)
     }
 
     @inline(__always) private mutating func reset(_ slot: Int, to zero: Instant, at now: Instant) {
@@ -264,8 +230,7 @@ struct SilenceClocks: Sendable {
         settingsChanged(slot, in: nodes, at: now)
     }
 
-    /// The node's connection has closed, and `ClosingEvidence` takes that as evidence. It never does for a paused node.
-    /// A node that is suspected already keeps its deadlines.
+    /// `ClosingEvidence` has accepted a closed connection, which it never does in a pause. A suspected node keeps its deadlines.
     mutating func closed(_ slot: Int, grace: Duration, in nodes: NodeTable, at now: Instant) {
         assert(!nodes[slot].isPaused && grace > .zero)
         let grace = Silence.Grace(start: max(.zero, reading(slot, nodes[slot], at: now)), length: grace)
@@ -358,10 +323,6 @@ struct SilenceClocks: Sendable {
         self[slot].peers.add(answer, isLater: now - .nanoseconds(answer.silence) > node.arrivedAt)
         if isConfirmed(slot, in: nodes) { self[slot].peers.endWait(at: present) }
         arm(slot, in: nodes, at: now)
-    }
-
-    private func isConfirmed(_ slot: Int, in nodes: NodeTable) -> Bool {
-        self[slot].peers.agreed(to: nodes.timeout(slot, 0)) >= nodes.rules(slot).confirmations
     }
 
     /// Returns the next level that must suspect the node now; nil if none must. Call it again after that level has its verdict.

@@ -59,3 +59,16 @@ extension DelayedHeartbeats: BinaryCodable {
         deliveries = try reader.integer(in: 0...WatchedNode.requiredConfirmations - 1)
     }
 }
+
+extension SilenceClocks {
+    /// When the node was last heard, by this detector or in an earlier run. Heartbeats that were too old do not count.
+    func lastHeard(_ slot: Int, in nodes: NodeTable) -> Instant {
+        let node = nodes[slot]
+        if node.state.isSuspectedAnywhere, let delayed = nodes.coldStates[slot].suspicions.delayed {
+            return Instant(nanoseconds: delayed.lastCounted)
+        }
+        guard let restart = self[slot].restart else { return node.arrivedAt }
+        let lastRun = node.state.isWatched ? nodes.lastRun(slot) : nil
+        return min(node.arrivedAt, lastRun ?? restart.lastHeard)
+    }
+}

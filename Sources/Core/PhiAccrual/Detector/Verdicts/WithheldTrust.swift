@@ -62,3 +62,16 @@ extension NodeTable {
         return coldStates[slot].suspicions.heardUntil != nil
     }
 }
+
+extension SilenceClocks {
+    /// When the first level would suspect a node that was heard again, if it trusted the node. It is `never` for other nodes.
+    func silentAgainAt(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
+        guard nodes.isHeardAgain(slot), let deadline = deadline(slot, 0, in: nodes, at: now) else { return .never }
+        let silence = self[slot]
+        let start = now - reading(slot, nodes[slot], at: now)
+        var due = deadline.suspicion
+        if let notBefore = silence.silentAgainNotBefore { due = max(due, start + notBefore) }
+        if let graceEnd = silence.lateGraceEnd { due = min(due, start + graceEnd) }
+        return due
+    }
+}
