@@ -84,6 +84,7 @@ class Status(TypedDict, total=False):
     #: The former name of the key above.
     stamp_error_seconds: float
     holds: list[str]
+    silent_carriers: list[dict[str, Any]]
     limits: list[dict[str, Any]]
     open_incidents: int
     alert_scope: str
