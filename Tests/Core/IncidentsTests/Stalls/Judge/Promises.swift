@@ -1,0 +1,160 @@
+/// Derives the `Promise` of each absence from the truth of a story and from the times of suspicions.
+struct Promises {
+    private typealias Window = Promise.Window
+
+    /// In the order of their ends.
+    private(set) var all: [Promise] = []
+
+    private let configuration: Story.Configuration
+    private let suspicions: [String: [Feed.Suspicion]]
+    /// The promise leaves open which domain Phi finds. So the record says which nodes have shared an incident.
+    private let record: AlertRecord
+    /// By group, from when on it may have stalls, and from when on it has stalls for certain.
+    private var firstStalls: [String: Window] = [:]
+    /// By node, the silence that it carried at its last return.
+    private var carried: [String: (silence: Double, since: Double)] = [:]
+
+    init(of story: Story, suspicions: [String: [Feed.Suspicion]], record: AlertRecord) {
+        configuration = story.configuration
+        self.suspicions = suspicions
+        self.record = record
+        for episode in story.episodes {
+            for absence in episode.absences.sorted(by: { $0.end < $1.end }) {
+                if let suspicion = suspicion(in: absence) { add(absence, suspicion, in: episode) }
+            }
+        }
+    }
+
+    private func suspicion(in absence: Absence) -> Feed.Suspicion? {
+        suspicions[absence.node.path]?.first { $0.at > absence.start && $0.at <= absence.end }
+    }
+
+    private mutating func add(_ absence: Absence, _ suspicion: Feed.Suspicion, in episode: Story.Episode) {
+        let node = absence.node
+        let statedWait = configuration.statedWait(of: node)
+        let wait = statedWait ?? Promise.usualWait
+        let lasted = max(suspicion.at + wait, nextChance(ofJob: absence) ?? 0)
+        let usual = Window(at: lasted).notBefore(chanceAfterRepair(absence, suspicion, dueAt: lasted))
+        let carriedSilence = carriedSilence(before: absence)
+        let endOfMinute = endOfMinute(of: absence, carrying: carriedSilence)
+        let minute = statedWait == nil ? minute(endingAt: endOfMinute, of: absence, dueAt: usual, in: episode) : usual
+
+        let opening = addingLastWaits(to: usual.notBefore(minute), of: absence, wait: wait, in: episode)
+        all.append(
+            Promise(
+                absence: absence, episode: episode, suspicion: suspicion, lasted: lasted, opening: opening,
+                mayWaitForMinute: minute.latest > usual.earliest))
+
+        let withoutMinute = addingLastWaits(to: usual, of: absence, wait: wait, in: episode)
+        learn(from: absence, dueAt: withoutMinute, endOfMinute: endOfMinute)
+        carried[node.path] = (min(Promise.minute, carriedSilence + absence.end - absence.start), absence.end)
+    }
+
+    // MARK: The next chance
+
+    /// A job that has failed in a pause gets its next run first. Another failure ends that wait.
+    private func nextChance(ofJob absence: Absence) -> Double? {
+        guard absence.node.role == .job, absence.pause != nil, let failure = absence.reports.first else { return nil }
+        let deadline = failure + absence.node.interval + WorldNode.graceOfJobs
+        return absence.reports.dropFirst().first ?? deadline + Promise.usualWait
+    }
+
+    /// A node that has no alert when its domain is repaired gets its timeout again. Only an incident proves that Phi saw the repair.
+    private func chanceAfterRepair(_ absence: Absence, _ suspicion: Feed.Suspicion, dueAt due: Double) -> Window {
+        guard let cause = absence.commonCause, cause.kind != .coincidence, absence.end > cause.repair.upperBound,
+            due > cause.repair.lowerBound
+        else { return Window(at: 0) }
+        let time = suspicion.timeout + max(Promise.usualWait, configuration.waitOfAll ?? 0)
+        let isSeen = cause.isMostOfDomain && record.hasCommonIncident(at: cause.repair.lowerBound - Promise.tolerance)
+        let earliest = cause.repair.lowerBound + suspicion.timeout + Promise.usualWait
+        return Window(isSeen ? earliest : 0, cause.repair.upperBound + time)
+    }
+
+    // MARK: The minute
+
+    /// Each second that a node is up removes one second of its earlier silences.
+    private func carriedSilence(before absence: Absence) -> Double {
+        guard let earlier = carried[absence.node.path] else { return 0 }
+        return max(0, earlier.silence - (absence.start - earlier.since))
+    }
+
+    /// When the absence stops being mere silence of less than a minute.
+    private func endOfMinute(of absence: Absence, carrying silence: Double) -> Double {
+        if absence.node.role == .job { return absence.start }
+        var ends = [absence.start - silence + Promise.minute]
+        ends += absence.reports.prefix(1)
+        if let closing = absence.closing { ends.append(closing.at + Promise.graceOfClosing) }
+        if absence.endsInNewLife { ends.append(absence.end) }
+        return ends.min() ?? absence.start
+    }
+
+    /// Until when the stalls of its group delay the alert of a node.
+    private func minute(
+        endingAt end: Double, of absence: Absence, dueAt due: Window, in episode: Story.Episode
+    ) -> Window {
+        guard let firstStall = firstStalls[absence.node.group] else { return due }
+        let isCertain = firstStall.latest < due.earliest - Promise.tolerance
+        let isPossible = firstStall.earliest < due.latest + Promise.longestWaitForDomain
+        let isOutage = isInFailedDomain(absence, dueAt: due, in: episode)
+        return Window(isCertain && !isOutage ? end : 0, isPossible && !isOutage ? end : 0)
+    }
+
+    /// Whether three nodes of a domain are down for as long as the alert may wait for them.
+    private func isInFailedDomain(_ absence: Absence, dueAt due: Window, in episode: Story.Episode) -> Bool {
+        guard let cause = absence.commonCause, cause.kind != .coincidence else { return false }
+        let downNodes = episode.absences.count { other in
+            guard other.commonCause == cause, let suspicion = suspicion(in: other) else { return false }
+            return suspicion.at < due.earliest && other.end > due.latest + Promise.longestWaitForDomain
+        }
+        return downNodes >= 3
+    }
+
+    /// A stall is an alert that was needless, or would have been.
+    private mutating func learn(from absence: Absence, dueAt due: Window, endOfMinute: Double) {
+        let end = absence.end
+        guard !absence.endsInNewLife, absence.pause == nil, !record.hasCommonIncident(for: absence) else { return }
+        guard end > due.earliest - Promise.tolerance, end < endOfMinute + Promise.tolerance else { return }
+        let isCertain = end > due.latest + Promise.tolerance && end < endOfMinute - Promise.tolerance
+        var first = firstStalls[absence.node.group] ?? Window(at: .infinity)
+        first.earliest = min(first.earliest, end)
+        if isCertain { first.latest = min(first.latest, end) }
+        firstStalls[absence.node.group] = first
+    }
+
+    // MARK: Restarts, probes, and domains
+
+    private func addingLastWaits(to due: Window, of absence: Absence, wait: Double, in episode: Story.Episode) -> Window
+    {
+        var opening = due
+        // Three nodes may look like a domain that is still failing.
+        let waitForOthers = episode.nodes.count >= 3 ? Promise.longestWaitForDomain : 0
+        let withoutRestart = nextProbe(of: absence, after: due.latest + Promise.tolerance) ?? due.latest + waitForOthers
+        if let restart = episode.restart, restart < withoutRestart + Promise.tolerance {
+            opening.latest = max(due.latest, restart + min(wait, Promise.usualWait))
+        }
+        opening.earliest = nextProbe(of: absence, after: opening.earliest - Promise.tolerance) ?? opening.earliest
+        opening.latest = nextProbe(of: absence, after: opening.latest + Promise.tolerance) ?? opening.latest
+        opening.latest += waitForOthers
+        return opening
+    }
+
+    /// When the wait for a probe ends. Nil unless the node is probed.
+    private func nextProbe(of absence: Absence, after time: Double) -> Double? {
+        guard absence.node.role == .probed else { return nil }
+        let failure = absence.failedProbes.first { $0 >= time }
+        return min(failure ?? .infinity, time + Promise.longestWaitForProbe)
+    }
+}
+
+extension AlertRecord {
+    fileprivate func hasCommonIncident(for absence: Absence) -> Bool {
+        alerts[absence.node.path, default: []].contains { alert in
+            alert.start < absence.end + Promise.tolerance && alert.end > absence.start
+                && alert.parts.contains(where: \.isCommon)
+        }
+    }
+
+    fileprivate func hasCommonIncident(at time: Double) -> Bool {
+        alerts.values.joined().contains { $0.end > time && $0.parts.last { $0.start <= time }?.isCommon == true }
+    }
+}
