@@ -15,8 +15,9 @@ import Testing
             var judge = Judge(story, suspicions: feed.suspicions, record: observer.alerts)
             if story.isReplayable { judge.checkReplay { replayedAlerts(of: $0, in: feed, until: story.end) } }
             guard !judge.faults.isEmpty else { continue }
-            let lines = judge.faults.map { "seed \(seed), \(batching): \($0)" }
-            Issue.record("\(story.configuration)\n\(lines.joined(separator: "\n"))")
+            let faults = judge.faults.map { "seed \(seed), \(batching): \($0)" }
+            let lines = ["\(story.configuration)"] + faults + ["All promises:"] + judge.promises.map(\.description)
+            Issue.record("\(lines.joined(separator: "\n"))")
         }
     }
 

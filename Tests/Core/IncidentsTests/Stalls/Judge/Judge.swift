@@ -108,21 +108,26 @@ struct Judge {
 
     private func justifies(_ promise: Promise, _ alert: Alert) -> Bool {
         let absence = promise.absence
-        if let pause = absence.pause, alert.start > pause.lowerBound + tolerance, alert.start < pause.upperBound - 0.01
+        if let pause = absence.pause, alert.start > pause.lowerBound + tolerance,
+            alert.start < pause.upperBound - Promise.precision
         {
             return false
         }
         if alert.start > absence.end + tolerance {
             return promise.provesFailure && promise.mayBeTold && alert.start <= promise.opening.latest + tolerance
         }
-        return alert.start >= promise.opening.earliest - 0.01 || isTakenIn(promise, by: alert.parts[0])
+        return alert.start >= promise.opening.earliest - Promise.precision || isTakenIn(promise, by: alert.parts[0])
     }
 
     /// A common incident may name a node before its own alert is due, once any of its nodes has outlasted its wait.
     private func isTakenIn(_ promise: Promise, by part: Alert.Part) -> Bool {
         guard part.isCommon, promise.absence.commonCause?.kind != .coincidence else { return false }
-        if story.configuration.hasLongerWait(promise.absence.node) { return part.start >= promise.lasted - 0.01 }
-        return promises.contains { $0.episode.start == promise.episode.start && $0.lasted - 0.01 <= part.start }
+        if story.configuration.hasLongerWait(promise.absence.node) {
+            return part.start >= promise.lasted - Promise.precision
+        }
+        return promises.contains {
+            $0.episode.start == promise.episode.start && $0.lasted - Promise.precision <= part.start
+        }
     }
 
     /// After a repair, a node of the incident has its timeout and 10 s, before it pages for a reason of its own.
@@ -141,7 +146,7 @@ struct Judge {
 
     private mutating func checkEnd(of alert: Alert, _ promise: Promise) {
         let node = promise.absence.node
-        if let pause = promise.absence.pause, alert.start < pause.upperBound - 0.01,
+        if let pause = promise.absence.pause, alert.start < pause.upperBound - Promise.precision,
             pause.lowerBound < promise.absence.end
         {
             guard abs(alert.end - pause.lowerBound) > tolerance else { return }
@@ -156,7 +161,7 @@ struct Judge {
             end = end.notBefore(Promise.Window(promise.provesFailure ? delivered : 0, delivered))
         }
         let text = "\(alert) should end \(end.earliest.brief)–\(end.latest.brief), after \(last)"
-        if alert.end < end.earliest - 0.01 { report(.endsEarly, in: promise.episode, text) }
+        if alert.end < end.earliest - Promise.precision { report(.endsEarly, in: promise.episode, text) }
         if alert.end > end.latest + tolerance { report(.endsLate, in: promise.episode, text) }
     }
 

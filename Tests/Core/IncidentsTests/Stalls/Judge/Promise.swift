@@ -31,6 +31,8 @@ struct Promise {
     static let timeToDeliver = 10.0
     /// The time for which events may be on their way to the observer, with a margin.
     static let tolerance = 0.15
+    /// An alert may be this much too early. The grace of a closing is two intervals, and the detector only estimates an interval.
+    static let precision = 0.05
 
     let absence: Absence
     let episode: Story.Episode

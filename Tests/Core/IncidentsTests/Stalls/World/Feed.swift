@@ -67,8 +67,21 @@ struct Feed {
     private mutating func apply(_ input: DetectorInput) {
         var events: [Event] = []
         if let now = input.instant { detector.advanceIdeally(before: now, into: &events) }
+        for event in events { publish(event) }
+        if case .ping(let ping, let now) = input, ping.report == .failed { publishFailedRun(ping, at: now) }
+        events = []
         detector.apply(input, into: &events)
         for event in events { publish(event) }
+    }
+
+    /// A job that is suspected or paused already gets no transition, so the service publishes a notice.
+    private mutating func publishFailedRun(_ ping: JobPing, at now: Instant) {
+        guard let job = detector.identity(of: ping.key),
+            suspected.contains(job.description) || detector.pause(of: ping.key) != nil
+        else { return }
+        let notice = NodeNotice(.runFailed(reason: ping.details.reason, output: nil), job)
+        let place = EventPosition(epoch: 1, sequence: UInt64(entries.count + 1), previous: 0, at: now.wallTime)
+        entries.append((now, .event(.notice(NoticeMessage(notice, at: place)))))
     }
 
     private mutating func publish(_ event: Event) {
@@ -92,6 +105,7 @@ struct Feed {
         message.labels = node.labels
         guard case .transition(var transition) = message else { return message }
         if transition.to == .suspected { transition.target = node.target }
+        transition.note(node.publishedAddress)
         return .transition(transition)
     }
 
@@ -163,6 +177,13 @@ extension EventMessage {
         case .transition(let transition): "\(transition.group)/\(transition.node)"
         case .notice(let notice): notice.node.map { "\(notice.group ?? "")/\($0)" }
         }
+    }
+}
+
+extension WorldNode {
+    /// Events have no address for a job, or for a node behind a relay.
+    fileprivate var publishedAddress: SharedAddress? {
+        role == .job || role == .behindRelay ? nil : SharedAddress(address, isProxy: role == .behindProxy)
     }
 }
 

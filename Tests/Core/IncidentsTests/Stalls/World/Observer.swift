@@ -130,6 +130,7 @@ private struct PresentState {
                 transitions[transition.level, default: [:]][event.path ?? ""] = transition
                 if transition.level == "suspect" { laterEvidence.removeAll { $0.path == event.path } }
             case .notice(let notice):
+                if notice.meaning.isAboutWithheldTrust { laterEvidence.removeAll { $0.path == event.path } }
                 if Self.codesOfEvidence.contains(notice.code) { laterEvidence.append(event) }
                 if let path = event.path { notePause(in: notice, of: identity(path)) }
                 noteCarrier(in: notice)

@@ -71,7 +71,8 @@ struct Traffic {
         var details = PingDetails()
         details.terms.every = Int64(node.interval * 1e9)
         details.terms.grace = Int64(WorldNode.graceOfJobs * 1e9)
-        if report == .failed { details.reason = "exit status 1" }
+        // The service publishes a further failed run only if its reason is new.
+        if report == .failed { details.reason = "no space left at \(time)" }
         add(.ping(JobPing(report, of: node.key, details), at: Instant(worldTime: time)), at: time)
     }
 
