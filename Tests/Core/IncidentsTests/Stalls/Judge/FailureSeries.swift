@@ -43,8 +43,10 @@ struct FailureSeries {
     /// When an alert ends, if this absence is the node's last failure.
     func end(after absence: Absence) -> Promise.Window {
         let back = absence.end
+        // The alert of a crash may open only at the return.
+        let known = back + Promise.tolerance
         let earliest = flaps(at: back) ? back + Self.timeToBeSteady.lowerBound : back
-        let latest = mayFlap(at: back) ? back + Self.timeToBeSteady.upperBound : back
+        let latest = mayFlap(at: known) ? back + Self.timeToBeSteady.upperBound : back
         return Promise.Window(earliest, latest)
     }
 }

@@ -121,7 +121,10 @@ struct Judge {
 
     /// A common incident may name a node before its own alert is due, once any of its nodes has outlasted its wait.
     private func isTakenIn(_ promise: Promise, by part: Alert.Part) -> Bool {
-        guard part.isCommon, promise.absence.commonCause?.kind != .coincidence else { return false }
+        guard part.isCommon else { return false }
+        // Nodes that share only the moment never shorten each other's minute.
+        let isInMinute = promise.opening.earliest > max(promise.lasted, part.start + Self.together)
+        if promise.absence.commonCause?.kind == .coincidence, isInMinute { return false }
         if story.configuration.hasLongerWait(promise.absence.node) {
             return part.start >= promise.lasted - Promise.precision
         }
@@ -188,7 +191,8 @@ struct Judge {
             // A node with a long wait of its own may be steady again before its warning is due.
             guard let fifth = series.fifthFailure, !story.configuration.hasLongerWait(node) else { continue }
             let due = fifth.end + (story.configuration.statedWait(of: node) ?? Promise.usualWait)
-            if !pages.contains(where: { $0.at <= due + tolerance }) {
+            let hasAlert = alerts(of: node).contains { $0.start > episode.start && $0.start <= due + tolerance }
+            if !hasAlert, !pages.contains(where: { $0.at <= due + tolerance }) {
                 report(.missingWarning, in: episode, "no one is told of the fifth failure, \(fifth)")
             }
         }

@@ -41,8 +41,6 @@ struct Promise {
     let lasted: Double
     /// When the alert opens if the node is still absent, and no incident of other nodes takes it in.
     let opening: Window
-    /// Whether the minute may have delayed the opening.
-    let mayWaitForMinute: Bool
 
     /// Whether the end of the absence shows that the node had really failed.
     var provesFailure: Bool { absence.endsInNewLife || absence.node.role == .job }

@@ -42,8 +42,7 @@ struct Promises {
         let opening = addingLastWaits(to: usual.notBefore(minute), of: absence, wait: wait, in: episode)
         all.append(
             Promise(
-                absence: absence, episode: episode, suspicion: suspicion, lasted: lasted, opening: opening,
-                mayWaitForMinute: minute.latest > usual.earliest))
+                absence: absence, episode: episode, suspicion: suspicion, lasted: lasted, opening: opening))
 
         let withoutMinute = addingLastWaits(to: usual, of: absence, wait: wait, in: episode)
         learn(from: absence, dueAt: withoutMinute, endOfMinute: endOfMinute)
