@@ -124,17 +124,17 @@ struct Promises {
 
     private func addingLastWaits(to due: Window, of absence: Absence, wait: Double, in episode: Story.Episode) -> Window
     {
-        var opening = due
-        // Three nodes may look like a domain that is still failing.
-        let waitForOthers = episode.nodes.count >= 3 ? Promise.longestWaitForDomain : 0
-        let withoutRestart = nextProbe(of: absence, after: due.latest + Promise.tolerance) ?? due.latest + waitForOthers
-        if let restart = episode.restart, restart < withoutRestart + Promise.tolerance {
-            opening.latest = max(due.latest, restart + min(wait, Promise.usualWait))
+        // The waits for a probe and for a failing domain run side by side. Three nodes may look like such a domain.
+        func latestOpening(ifDueAt due: Double) -> Double {
+            let forDomain = episode.nodes.count >= 3 ? Promise.longestWaitForDomain : 0
+            return max(due + forDomain, nextProbe(of: absence, after: due + Promise.tolerance) ?? due)
         }
-        opening.earliest = nextProbe(of: absence, after: opening.earliest - Promise.tolerance) ?? opening.earliest
-        opening.latest = nextProbe(of: absence, after: opening.latest + Promise.tolerance) ?? opening.latest
-        opening.latest += waitForOthers
-        return opening
+        let earliest = nextProbe(of: absence, after: due.earliest - Promise.tolerance) ?? due.earliest
+        let latest = latestOpening(ifDueAt: due.latest)
+        guard let restart = episode.restart, restart < latest + Promise.tolerance else {
+            return Window(earliest, latest)
+        }
+        return Window(earliest, max(latest, latestOpening(ifDueAt: restart + min(wait, Promise.usualWait))))
     }
 
     /// When the wait for a probe ends. Nil unless the node is probed.

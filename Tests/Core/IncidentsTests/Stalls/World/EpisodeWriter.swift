@@ -40,7 +40,7 @@ struct EpisodeWriter {
         case .kill: [kill(server(), for: length())]
         case .reportedFailure: [reportedFailure()]
         case .pause: [pausedSilence()]
-        case .probedNode: [failedProbes()]
+        case .probedNode: spreadingToAllSites(failedProbes())
         case .failedRun: [runs(failingAt: pick([[60], [60, 120]]), succeedingAfter: 60)]
         case .quickRetry: [runs(failingAt: [60], succeedingAfter: time(1, 16))]
         case .missedRun: [silence(of: job, for: pick([time(70, 100), 120, 180]))]
@@ -109,6 +109,20 @@ struct EpisodeWriter {
         var absence = silence(of: node, for: Double(periods) * node.interval)
         if random.chance(0.5) { absence.reports = Array(absence.failedProbes.dropFirst(pick([0, 0, 2, 4]))) }
         return absence
+    }
+
+    /// Sometimes all probed nodes fail in the same way, if each has a probe at the end of the absence.
+    private mutating func spreadingToAllSites(_ absence: Absence) -> [Absence] {
+        let sites = WorldNode.all(.probed)
+        let length = absence.end - absence.start
+        let endsAtProbes = sites.allSatisfy { length.truncatingRemainder(dividingBy: $0.interval) == 0 }
+        guard endsAtProbes, random.chance(0.5) else { return [absence] }
+        let cause = CommonCause(kind: .group, start: start, repair: absence.end...absence.end, isMostOfDomain: true)
+        return sites.map { site in
+            var shared = Absence(node: site, start: start, end: absence.end, commonCause: cause)
+            shared.reports = shared.failedProbes.filter { $0 >= absence.reports.first ?? .infinity }
+            return shared
+        }
     }
 
     // MARK: A job
