@@ -140,17 +140,17 @@ import Testing
         #expect(watch.opened.map(\.count) == [40, 40, 41])
     }
 
-    @Test mutating func `that flaps stays open from its fifth time until it is steady`() {
+    @Test mutating func `that flaps stays open from its fourth time until it is steady`() {
         for time in stride(from: 0.0, to: 3600, by: 60) {
             watch.set(rack, .suspected, at: time)
             watch.set(rack, .trusted, at: time + 33)
         }
         watch.run(to: 9999)
-        #expect(watch.opened.count == 5 && watch.lines.count == 10)
+        #expect(watch.opened.count == 4 && watch.lines.count == 8)
         #expect(
             watch.lines.suffix(2) == [
-                "250 opened: 40 of 40 nodes with rack=2 are flapping",
-                "3684 closed: The nodes with rack=2 are back after 57 min",
+                "190 opened: 40 of 40 nodes with rack=2 are flapping",
+                "3672 closed: The nodes with rack=2 are back after 58 min",
             ])
     }
 

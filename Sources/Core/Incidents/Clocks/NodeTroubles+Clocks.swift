@@ -81,7 +81,7 @@ extension NodeTroubles {
     mutating func noteOpening(of slot: Slot, at now: Instant) {
         let isOwn = outages.table.causes[slot] == .node(fleet[slot].identity)
         if !isOwn || fleet.isDownWithFamily(slot) { fleet[clock: slot]?.noteEvidence(at: .earliest) }
-        if isOwn, fleet[clock: slot]?.openedAt == nil, !fleet[slot].isPaused { fleet.flapping[slot]?.noteAlert() }
+        if fleet[clock: slot]?.openedAt == nil, !fleet[slot].isPaused { fleet.flapping[slot]?.noteAlert() }
         fleet[clock: slot]?.noteOpening(at: now)
         unstable.remove(slot, .merged, in: fleet)
         setTimer(of: slot, at: now)

@@ -92,6 +92,7 @@ extension Watch {
 
     init() {
         watch.stall("web/web-1", at: 0, for: 15)
+        watch.run(to: 16)
         watch.messages = []
     }
 
