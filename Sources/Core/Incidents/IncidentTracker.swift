@@ -233,7 +233,9 @@ package struct IncidentTracker: Sendable {
             if !missing.isEmpty { missing.remove(verdict.node) }
         }
         for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(newLevel)
-        where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {
+        where verdict.verdict != .new {
+            let takesOver = verdict.verdict == .suspected && !verdict.countsAtFirstLevel
+            guard takesOver || !decidedByFirstLevel.contains(verdict.node) else { continue }
             if !missing.isEmpty { missing.remove(verdict.node) }
             troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
         }

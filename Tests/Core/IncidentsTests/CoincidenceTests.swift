@@ -47,6 +47,18 @@ extension Watch {
         #expect(watch.subjects(losing: strangers(1...6)) == ["address=10.0.0.5", "g6/n"])
     }
 
+    @Test func `do not explain a run that a job misses hours later`() {
+        var watch = watch(of: 20)
+        watch.set(["jobs/backup"], .trusted, at: 0) { $0.threshold.origin = "job" }
+        watch.set(strangers(1...3), .suspected, at: 100)
+        watch.set(["jobs/backup"], .suspected, at: 20_000, cause: "timeout") {
+            $0.threshold.origin = "job"
+            $0.silenceSeconds = 20_000
+        }
+        watch.run(to: 30_000)
+        #expect(watch.opened.map(\.subject) == ["all", "jobs/backup"], "\(watch.lines)")
+    }
+
     @Test(arguments: [(2, 0), (3, 3), (4, 4)]) func `are joined only if their own alerts are due`(due: Int, joined: Int)
     {
         let now = Instant(nanoseconds: 0)

@@ -71,6 +71,8 @@ import Testing
     }
 
     @Test mutating func `stops paging for each flap, and says when it stays down`() {
+        // Without a stated wait, the first flap would count as a stall.
+        watch.change { $0.after = .seconds(10) }
         for time in stride(from: 0.0, to: 3600, by: 40) {
             watch.set(["web/web-1"], .suspected, at: time)
             watch.set(["web/web-1"], .trusted, at: time + 15)
