@@ -114,10 +114,19 @@ def groups(stage: Stage) -> None:
     see_event(stage, detector.logged(node="server", to="suspected"), "permanent node's event")
     rebooting.leave(back_within=1)
     see_event(stage, detector.logged(node="rebooting", to="suspected"), "absent node's event")
-    for pod in pods:
-        pod.send(LONG | FAILURE)
-    until("four incidents", lambda: open_subjects(detector) == ["api/one", "db/server", "workers/one", "workers/two"])
-    teach(detector, 10, *(Node(f"{pod.name}-successor", detector) for pod in pods))
+    until("the incident of the permanent node", lambda: open_subjects(detector) == ["db/server"])
+
+    def replace(dying: list[Node]) -> None:
+        until("the end of the earlier incidents", lambda: not open_subjects(detector))
+        for pod in dying:
+            pod.send(LONG | FAILURE)
+        until("an incident for each pod", lambda: open_subjects(detector) == [pod.name for pod in dying])
+        teach(detector, 10, *(Node(f"{pod.name}-successor", detector) for pod in dying))
+
+    # Three nodes that are down together would share one incident, so at most two are down at a time.
+    stage.run(f"forget db/server {detector.asking}")
+    replace(pods[:1])
+    replace(pods[1:])
     closed = until("the end of the replaced node's incident", lambda: [
         incident for incident in detector.ask("incidents")["closed"] if incident["subject"] == "api/one"])
     stage.facts["incidents", "end for a replaced node"] = closed[0]["end_reason"]
