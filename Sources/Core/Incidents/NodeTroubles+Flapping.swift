@@ -58,8 +58,9 @@ extension NodeTroubles {
         if fleet[slot].isSuspected {
             noteReturn(of: slot, at: instant)
             followReturn(of: slot, at: now)
-        } else if !fleet[slot].isPaused {
-            noteWithheldTrust(in: identity, at: now)
+        } else if !fleet[slot].isPaused, !outages.contains(slot) {
+            if fleet.isFlapping(slot, at: now) { fleet.flapping[slot]?.noteWithheldTrust(at: now) }
+            unstable.insert(slot, under: settings, in: fleet, at: now)
         }
         fleet.change(slot, at: now) { $0.heardUntil = instant + span }
         noteChange(of: slot, at: now)

@@ -144,6 +144,8 @@ struct NodeTroubles: Sendable {
         }
         if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
         noteChange(of: slot, at: now)
+        // The warning about a trust that was withheld may be over.
+        if before.heardUntil != nil { timers[slot] = now }
     }
 
     /// Goes through a suspicion of a job that is over, unless the job was paused at its end, or has been since.
@@ -311,6 +313,10 @@ struct NodeTroubles: Sendable {
             fleet.change(slot, at: now) { node in
                 node.isPaused = isPaused
                 node.isBackInPause = false
+                // The silence of a pause does not count.
+                node.heardUntil = node.heardUntil.map {
+                    max($0, now + .nanoseconds(node.timeout) + IncidentTiming.grace)
+                }
             }
         }
         noteChange(of: slot, at: now)

@@ -162,6 +162,8 @@ struct UnstableNodes: Sendable {
     private func symptom(of slot: Slot, in fleet: Fleet) -> String {
         let node = fleet[slot].identity
         if probeTimers[slot] != nil, let failure = fleet[slot].failure { return "\(node) is unstable: \(failure)" }
+        let isWithheld = fleet[slot].heardUntil != nil && fleet.flapping[slot]?.steadyAt == nil
+        if isWithheld { return "\(node) is heard, but is not trusted yet" }
         guard let series = fleet.flapping[slot], series.lastChange > series.firstFailure else {
             return "\(node) is flapping"
         }

@@ -129,6 +129,30 @@ import Testing
         #expect(steps == ["10 opened unstable", "90 opened node", "90 closed unstable"])
     }
 
+    @Test mutating func `whose trust is only withheld does not flap`() {
+        watch.set(["web/web-1"], .suspected, at: 0)
+        for time in [2.0, 30] {
+            watch.notice("heard-again", about: "web/web-1", at: time) { $0.numbers["seconds"] = 90 }
+        }
+        watch.set(["web/web-1"], .trusted, at: 50)
+        watch.set(["web/web-1"], .suspected, at: 60)
+        watch.run(to: 100)
+        #expect(
+            watch.lines == [
+                "40 opened: web/web-1 is heard, but is not trusted yet", "50 closed: web/web-1 is stable again",
+                "70 opened: web/web-1 is down: its heartbeats stopped",
+            ])
+    }
+
+    @Test mutating func `that is heard does not alert at the end of a long pause`() {
+        watch.set(["web/web-1"], .suspected, at: 0)
+        watch.notice("heard-again", about: "web/web-1", at: 2) { $0.numbers["seconds"] = 60 }
+        watch.pause(["web/web-1"], at: 5, for: 100)
+        watch.set(["web/web-1"], .trusted, at: 107)
+        watch.run(to: 999)
+        #expect(watch.lines == [])
+    }
+
     @Test mutating func `shares an incident with many of its group`() {
         for time in stride(from: 0.0, to: 100, by: 2) {
             for name in watch.labels.keys.sorted() { watch.notice("restarted", about: name, at: time) }

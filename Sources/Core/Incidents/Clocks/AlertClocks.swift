@@ -63,11 +63,11 @@ extension Fleet {
         return now < end && end > clock.began + (alerts.waits.stated[.everyone] ?? AlertWaits.usual)
     }
 
-    /// Whether the node waits for the minute of a stall, and that minute is not about to end.
-    func mayBeStalling(_ slot: Slot, at now: Instant) -> Bool {
-        guard let clock = self[clock: slot], clock.openedAt == nil else { return false }
+    /// Whether the node's own alert is open, or is near. The minute of a stall must be almost over.
+    func isNearlyDue(_ slot: Slot, at now: Instant) -> Bool {
+        guard let clock = self[clock: slot], clock.openedAt == nil else { return true }
         let wait = clock.endOfWaits(rules(for: slot))
-        return wait.reason == .stalls && wait.until > now + IncidentTiming.settling
+        return wait.until <= now + (wait.reason == .stalls ? IncidentTiming.settling : AlertWaits.usual)
     }
 
     /// Asks the detector for the next failed probe of a node, unless one has failed since this instant.

@@ -13,12 +13,12 @@ extension NodeTroubles {
         let debt = fleet.alerts.debts[slot] ?? .none
         var clock = verdict.grounds.clock(began: began, knownAt: now, debt: debt, isJob: verdict.isJob)
         if verdict.isSilence { clock.noteMissedHeartbeat(dueAt: suspectedAt - verdict.silence + verdict.interval) }
-        if verdict.isProbed { clock.noteFailedProbe(at: began) }
         if let time = fleet.timeForNextRun(of: slot, verdict, at: now) {
             clock.noteNextRun(endingBy: suspectedAt + time)
         }
         if fleet[clock: slot] == nil { fleet[clock: slot] = clock }
         if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse(as: clock) }
+        if verdict.isProbed { fleet[clock: slot]?.noteFailedProbe(at: began) }
         let wasPaused = pauses[verdict.node] != nil || fleet.resumptions[slot] ?? .earliest > began - verdict.silence
         if wasPaused { fleet[clock: slot]?.noteUntypical() }
         let evidence = [verdict.grounds.timeOfEvidence(ifBegunAt: suspectedAt), evidenceOfFirstLevel[verdict.node]]
@@ -115,11 +115,12 @@ extension NodeTroubles {
     mutating func examine(_ slot: Slot, at moment: Moment) {
         let now = moment.now
         let identity = fleet[slot].identity
-        if fleet[slot].heardUntil ?? .never <= now {
+        if fleet[slot].heardUntil ?? .never <= now, !fleet[slot].isPaused {
             noteRenewedSilence(of: identity, after: .zero, at: moment.time, now)
         }
         followReturn(of: slot, at: now)
-        if !fleet[slot].isSuspected, !fleet.isFlapping(slot, at: now) { unstable.noteSteadiness(of: slot, in: fleet) }
+        let isTrusted = !fleet[slot].isSuspected && fleet[slot].heardUntil == nil
+        if isTrusted, !fleet.isFlapping(slot, at: now) { unstable.noteSteadiness(of: slot, in: fleet) }
         if let clock = fleet[clock: slot], clock.openedAt == nil {
             let rules = fleet.rules(for: slot)
             for rules in rules.awaitsProbes ? Set([rules.withoutStalls, rules]) : [] {

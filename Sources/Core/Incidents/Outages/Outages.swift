@@ -194,7 +194,7 @@ struct Outages: Sendable {
 
     private func wave(around slot: Slot, _ failing: [Domains.ID: Cause], in fleet: Fleet, at now: Instant) -> Wave {
         var wave = Wave(time: fleet.lastFailure(of: slot), now: now)
-        wave.due = recent.filter { !fleet.mayBeStalling($0, at: now) && !fleet.isWaiting($0, at: now) }
+        wave.due = recent.filter { fleet.isNearlyDue($0, at: now) }
         for (id, cause) in failing.sorted(by: { $0.key < $1.key }) {
             guard cause.carrier == nil, let outage = table.outages[cause], wave.includes(outage.onset),
                 !fleet.hasOutlived(slot, outage.onset)

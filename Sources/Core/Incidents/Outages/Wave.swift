@@ -25,7 +25,7 @@ struct Wave {
     let now: Instant
     /// The open outages that began in it. A wider domain may take them over.
     var outages: [Match] = []
-    /// The nodes that have no longer wait ahead; nil: all. Only these join others by the moment alone, so that a stall stays quiet.
+    /// The nodes whose own alert is open or near; nil: all. Only these join others by the moment alone, so that a stall stays quiet.
     var due: Set<Fleet.Slot>?
 
     func includes(_ failure: Timestamp) -> Bool {

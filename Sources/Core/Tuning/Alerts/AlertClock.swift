@@ -95,8 +95,10 @@ package struct AlertClock: Hashable, Sendable {
     /// Its connection stays closed, its failure was reported, or it is part of a common outage.
     package mutating func noteEvidence(at instant: Instant) { evidenceAt = min(instant, evidenceAt ?? .never) }
 
-    /// A new process has the node's name, so the silence was a crash.
-    package mutating func noteRestart(at instant: Instant) { restartedAt = restartedAt ?? instant }
+    /// A new process has the node's name, so the silence was a crash. For a probed node, that process is only its prober.
+    package mutating func noteRestart(at instant: Instant) {
+        if probeFailedAt == nil { restartedAt = restartedAt ?? instant }
+    }
 
     /// A notice from before the node's last heartbeat is about an earlier suspicion.
     package func isConcerned(byNoticeAt instant: Instant) -> Bool { instant >= lastHeard }
@@ -118,7 +120,9 @@ package struct AlertClock: Hashable, Sendable {
 
     package mutating func noteFurtherFailedRun() { nextChance = nil }
 
-    package mutating func noteFailedProbe(at instant: Instant) { probeFailedAt = instant }
+    package mutating func noteFailedProbe(at instant: Instant) {
+        probeFailedAt = max(instant, probeFailedAt ?? .earliest)
+    }
 
     package mutating func noteFailingDomain(settlingAt instant: Instant) { domainSettlesAt = instant }
 
@@ -156,7 +160,9 @@ package struct AlertClock: Hashable, Sendable {
     /// The opening without the short waits for a probe and for a domain. These begin here.
     package func endOfWaits(_ rules: AlertRules) -> Wait {
         var due = lasted(rules)
-        due.extend(to: knownAt + min(rules.wait, AlertWaits.usual), .justLearned)
+        // Each event needs a moment to arrive, which is not worth a word.
+        let isLate = knownAt - began > .seconds(1)
+        due.extend(to: knownAt + min(rules.wait, AlertWaits.usual), isLate ? .justLearned : due.reason)
         if rules.hasStalls, !rules.isStated { due.extend(to: endOfMinute, .stalls) }
         assert(due.until >= began + rules.wait, "nothing shortens a wait")
         return due

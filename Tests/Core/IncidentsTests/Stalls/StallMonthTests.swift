@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiIncidents
 import PhiTestSupport
+import PhiTuning
 import Testing
 
 private let day = 86_400.0
@@ -184,6 +185,13 @@ extension Watch {
         other.fallSilent("web/web-2", at: 100)
         other.run(to: 999)
         #expect(other.pageTimes == [113])
+    }
+
+    @Test(arguments: [(0.001, AlertClock.Reason.usual), (5, .justLearned)])
+    func `names the delay of an event only if it is long`(delay: Double, reason: AlertClock.Reason) {
+        let began = Instant(nanoseconds: 0)
+        let clock = AlertClock(began: began, knownAt: began + .seconds(delay), lastHeard: began)
+        #expect(clock.opening(AlertWaits().rules(for: identity("web/web-2"), sinceStall: nil)).reason == reason)
     }
 
     @Test mutating func `adds up the silences of a node`() {

@@ -67,7 +67,10 @@ struct ProbeJudge {
         let expected = min(result, due + Self.longestWaitForResult)
         let earliest = restart == nil ? expected : due
         let latest = restart.map { $0 + wait + Self.longestWaitForResult } ?? expected
-        if instant < earliest { return "an alert comes before the next result, at \(instant.seconds)" }
+        if instant < earliest {
+            return
+                "an alert comes before the next result, at \(instant.seconds), not \(earliest.seconds), suspected at \(suspicion.seconds)"
+        }
         return instant > latest ? "an alert comes \((instant - latest).seconds) s late, at \(instant.seconds)" : nil
     }
 }

@@ -28,7 +28,7 @@ import Testing
         nodes = try ["a", "b", "c"].map(world.start)
         try world.run(for: .seconds(20))
         try #require(try outlook(of: "b")?.reason == "default")
-        try stall(nodes[0], for: 8)
+        try stall(nodes[0], for: 16)
     }
 
     private func stall(_ node: VirtualStage.Node, for seconds: Int) throws {
@@ -90,14 +90,14 @@ import Testing
 
     @Test func `counts alerts in forecasts and replays with the wait that applies`() throws {
         try stall(nodes[1], for: 30)
-        #expect(try alertsOfWhatIf() == 0)
+        #expect(try alertsOfWhatIf() == 1)
         let old = settings.configuration
-        settings.configuration.incidents.waits.stated[.group("edge")] = .seconds(15)
+        settings.configuration.incidents.waits.stated[.group("edge")] = .seconds(5)
         world.stage.service.reload(settings.configuration.changes(from: old))
         try world.run(for: .seconds(2))
-        #expect(try alertsOfWhatIf() == 1 && outlook(of: "b")?.reason == "stated")
+        #expect(try alertsOfWhatIf() == 2 && outlook(of: "b")?.reason == "stated")
         world.stage.service.stop()
         let header = try RecordingReader.lastHeader(of: ["\(folder.path)/recording"])
-        #expect(header.statedWaits == [.group("edge"): .seconds(15)])
+        #expect(header.statedWaits == [.group("edge"): .seconds(5)])
     }
 }
