@@ -22,6 +22,8 @@ extension SystemTests {
                 let isTimed = event["cause"] as? String == "timeout" || event["from"] as? String == "suspected"
                 let isDeath = event["node"] as? String == "node-2" && event["level"] as? String == "suspect"
                 if isTimed, !isDeath { return }
+                // These releases had no notice about the connection of a node that is suspected already.
+                if event["code"] as? String == "connection-closed" { return }
                 let keys = ["kind", "code", "group", "node", "level", "from", "to", "cause", "life"]
                 let subject = event["kind"] as? String == "hold" ? "hold of \(event["group"] ?? "")" : "nodes"
                 lists[subject, default: []].append(keys.map { "\(event[$0] ?? "")" }.joined(separator: " "))
