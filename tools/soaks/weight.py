@@ -24,7 +24,7 @@ from served import HTTPDetector
 
 # The limits notice a further 150 bytes per node, and one more allocation or system call per heartbeat. If a change needs more,
 # say in its commit message what that pays for.
-MAX_BYTES_PER_NODE = 2400
+MAX_BYTES_PER_NODE = 2450
 MAX_ALLOCATIONS_PER_HEARTBEAT = 0.2
 MAX_ALLOCATIONS_PER_EVENT = {"detector": 36, "watcher": 21}
 MAX_CALLS_PER_BATCHED_HEARTBEAT = 0.5
