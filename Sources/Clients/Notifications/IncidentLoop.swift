@@ -146,7 +146,7 @@ package struct IncidentLoop: ~Copyable {
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { host.requestSnapshot() }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { host.requestEvents(since: lastEventTime) }
         case .missedEvents, .pastSuspicion, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers,
-            .silentCarriers, .holdsOfCluster, .blindness:
+            .alertPauses, .silentCarriers, .holdsOfCluster, .blindness:
             break
         }
     }

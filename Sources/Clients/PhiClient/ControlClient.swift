@@ -110,7 +110,8 @@ package struct ControlClient: ~Copyable {
         _ request: ControlFrame, within timeout: Duration
     ) throws -> Answer {
         // A detector that cannot use etcd refuses these, and another one may accept them.
-        let isChange = [.pause, .resume, .forget, .tune].contains(ControlFrame.Action(rawValue: request.action))
+        let changes: [ControlFrame.Action] = [.pause, .pauseAlerts, .resume, .forget, .tune]
+        let isChange = changes.map(\.rawValue).contains(request.action)
         for _ in detectors.dropFirst() where isChange {
             do {
                 return try receiveAnswer(to: try send(request, within: timeout)).answer

@@ -55,7 +55,19 @@ public final class DetectorClient: Sendable {
         return answer.until
     }
 
-    /// Ends a planned absence.
+    /// Pauses only the alerts of a node. Subscribers learn of its death as usual, and people learn of it when the pause ends.
+    ///
+    /// The parameters and the result are those of `pause`.
+    @discardableResult
+    public func pauseAlerts(of node: NodeIdentity, for duration: Duration, reason: String = "") async throws
+        -> Timestamp
+    {
+        let pause = try PauseRequest(.node(node), for: duration, isAlertsOnly: true, reason: reason)
+        let answer: PauseAnswer = try await request(.pause(pause))
+        return answer.until
+    }
+
+    /// Ends a planned absence, and a pause of alerts.
     /// - Returns: Whether there was one.
     @discardableResult
     public func resume(_ node: NodeIdentity) async throws -> Bool {

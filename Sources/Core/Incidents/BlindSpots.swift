@@ -205,7 +205,7 @@ struct BlindSpots: Sendable {
     private mutating func endHolds(except held: [String?], at now: Instant) {
         heldCarriers = heldCarriers.filter { held.contains($0.key) }
         let groups = held.map { $0.flatMap { heldCarriers[$0] == nil ? $0 : nil } }
-        let holds = spots.keys.filter { $0 == Blindness.hold(group: $0.group).subject }
+        let holds = spots.keys.filter(\.isHold)
         for subject in holds.sorted() where !groups.contains(subject.group) {
             set(.hold(group: subject.group), nil, at: now)
         }
@@ -224,7 +224,7 @@ struct BlindSpots: Sendable {
     mutating func popChanged(at now: Instant) -> Subject? { timers.popDue(at: now) }
 
     /// Nil if the observer has no such trouble, or not for long enough.
-    mutating func finding(about subject: Subject, at moment: Moment) -> Finding? {
+    mutating func finding(about subject: Subject, in fleet: Fleet, at moment: Moment) -> Finding? {
         guard let spot = spots[subject] else { return nil }
         if let end = spot.end, end.at <= moment.now {
             spots[subject] = nil
@@ -232,8 +232,19 @@ struct BlindSpots: Sendable {
         }
         guard moment.now >= spot.due else { return nil }
         let began = moment.time(of: spot.since)
-        return .trouble(Finding.Trouble(summary: spot.summary, began: began, origin: (subject.name, began)))
+        var trouble = Finding.Trouble(summary: spot.summary, began: began, origin: (subject.name, began))
+        trouble.isSilenced = subject.isHold && fleet.hasMostlyPausedAlerts(in: subject.group)
+        return .trouble(trouble)
     }
+
+    /// The pauses of alerts have changed, and those may silence a hold.
+    mutating func reviewHolds(at now: Instant) {
+        for (subject, spot) in spots where subject.isHold && spot.end == nil { timers[subject] = max(now, spot.due) }
+    }
+}
+
+extension Subject {
+    fileprivate var isHold: Bool { self == Blindness.hold(group: group).subject }
 }
 
 extension Blindness {

@@ -32,8 +32,11 @@ struct Fleet: Sendable {
         var carrier: String?
         var address: SharedAddress?
         var isJob = false
-        var isPaused = false
-        /// Whether it came back during its present pause.
+        /// Whether the detector has paused it, and does not suspect it.
+        var isAbsent = false
+        /// `Fleet` derives this from its `alertPauses`.
+        fileprivate(set) var hasPausedAlerts = false
+        /// Whether it came back during its present absence.
         var isBackInPause = false
         /// The process that was last suspected.
         var sender: SuspicionChange.Sender?
@@ -56,6 +59,8 @@ struct Fleet: Sendable {
         var isTrusted: Bool { verdict == .trusted || verdict == .learning }
         var isHeard: Bool { isTrusted && !isSuspected }
         var isDown: Bool { phase != .up }
+        /// Whether no one is paged for it.
+        var isPaused: Bool { isAbsent || hasPausedAlerts }
 
         /// The node that the label `parent` names.
         var parent: NodeIdentity? {
@@ -90,6 +95,7 @@ struct Fleet: Sendable {
     /// How often each node has failed recently. Nodes that never failed have no entry.
     var flapping: [Slot: Flapping] = [:]
     var alerts: AlertClocks
+    var alertPauses = AlertPauses()
     /// Only nodes that are down have an entry.
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
@@ -176,6 +182,7 @@ struct Fleet: Sendable {
         let address = self[slot].address
         let wasDown = self[slot].isDown
         edit(&nodes[Int(slot)])
+        nodes[Int(slot)].hasPausedAlerts = alertPauses.pause(of: self[slot].identity, labels: self[slot].labels) != nil
         if wasDown, !self[slot].isDown { forgetFailure(of: slot) }
         assert(self[slot].isDown == (self[clock: slot] != nil), "a node has a clock exactly while it is down")
         if self[slot].isSuspected, self[slot].key == nil { nodes[Int(slot)].key = NodeKey(of: self[slot].identity) }

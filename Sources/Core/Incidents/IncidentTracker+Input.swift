@@ -13,6 +13,8 @@ extension IncidentTracker {
         case pastSuspicion(TransitionMessage, end: TransitionMessage, foundAt: Timestamp)
         /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
         case pauses([NodeIdentity: Incident.Pause], Timestamp)
+        /// All pauses of alerts. They may come before the first snapshot.
+        case alertPauses([AlertPause])
         /// The present labels of some nodes.
         case labels([NodeIdentity: [String: String]])
         /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.

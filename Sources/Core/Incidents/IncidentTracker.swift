@@ -131,11 +131,12 @@ package struct IncidentTracker: Sendable {
         let moment = Moment(now: now, time: time)
         lastInput = now
         troubles.fleet.alerts.lastMoment = moment
+        if troubles.fleet.alertPauses.removeEnded(at: now) { followAlertPauses(at: now) }
         if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
         let examinesNodes = hasSnapshot && now >= nextFindings ?? restsUntil
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
         while let subject = blindSpots.popChanged(at: now) {
-            if let finding = blindSpots.finding(about: subject, at: moment) {
+            if let finding = blindSpots.finding(about: subject, in: troubles.fleet, at: moment) {
                 book.record(finding, about: subject, at: moment)
             }
         }
@@ -160,16 +161,13 @@ package struct IncidentTracker: Sendable {
         subjects.formUnion(exchange(&troubles.shortages.changed, with: []).map(Shortages.subject))
         for subject in subjects.sorted() {
             guard let finding = troubles.finding(about: subject, open: book[subject], at: moment) else { continue }
-            book.record(addingPauses(to: finding), about: subject, at: moment)
+            book.record(troubles.addingPauses(to: finding, at: moment), about: subject, at: moment)
         }
     }
 
-    private func addingPauses(to finding: Finding) -> Finding {
-        guard case .trouble(var trouble) = finding else { return finding }
-        for member in trouble.members where member.isPaused {
-            trouble.pauses[member.key] = troubles.pauses[member.identity]
-        }
-        return .trouble(trouble)
+    private mutating func followAlertPauses(at now: Instant) {
+        troubles.followAlertPauses(at: now)
+        blindSpots.reviewHolds(at: now)
     }
 
     // MARK: Inputs
@@ -198,6 +196,8 @@ package struct IncidentTracker: Sendable {
                 past: suspicion, endedBy: trust, followsFirstLevel: level != firstLevel,
                 at: Moment(now: now, time: time))
         case .pauses(let all, let time): troubles.replacePauses(all, at: Moment(now: now, time: time))
+        case .alertPauses(let all):
+            if troubles.fleet.alertPauses.replace(by: all, at: now) { followAlertPauses(at: now) }
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)

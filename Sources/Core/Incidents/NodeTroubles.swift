@@ -43,7 +43,7 @@ struct NodeTroubles: Sendable {
     var nextDeadline: Instant? {
         earliest(
             pauses.nextEnd, timers.next, rejoinTimers.next, outages.nextDeadline, unstable.nextDeadline,
-            shortages.nextDeadline)
+            shortages.nextDeadline, fleet.alertPauses.nextEnd)
     }
 
     subscript(identity: NodeIdentity) -> Fleet.Node? { fleet.slots[identity].map { fleet[$0] } }
@@ -117,11 +117,11 @@ struct NodeTroubles: Sendable {
         noteWatched(verdict.node)
         let slot = fleet.slot(for: verdict.node)
         let before = fleet[slot]
-        let isPaused = pauses[verdict.node] != nil
+        let isAbsent = pauses[verdict.node] != nil
         if verdict.verdict == .suspected {
             fleet.noteFailure(of: slot, verdict)
             noteSuspicion(verdict, of: slot, at: now)
-            if !before.isSuspected, !isPaused { countFailure(of: slot, at: now) }
+            if !before.isSuspected, !isAbsent, !before.hasPausedAlerts { countFailure(of: slot, at: now) }
             if !before.isDown { outages.noteSuspicion(of: slot) }
         }
         let reason = verdict.isRetraction ? .reconfigured : endReason
@@ -129,8 +129,8 @@ struct NodeTroubles: Sendable {
         fleet.change(slot, at: now) { node in
             node.adopt(verdict)
             node.followsFirstLevel = followsFirstLevel
-            node.isPaused = isPaused
-            node.isBackInPause = isPaused && (before.isDown || before.isBackInPause)
+            node.isAbsent = isAbsent
+            node.isBackInPause = isAbsent && (before.isDown || before.isBackInPause)
         }
         if verdict.isTrust, before.isSuspected {
             fleet.change(slot, at: now) { $0.endReason = reason }
@@ -301,17 +301,17 @@ struct NodeTroubles: Sendable {
 
     mutating func resume(_ identity: NodeIdentity, at now: Instant) {
         pauses.remove(identity)
-        if dropped[identity] != nil || self[identity]?.isPaused == true { notePause(of: identity, at: now) }
+        if dropped[identity] != nil || self[identity]?.isAbsent == true { notePause(of: identity, at: now) }
     }
 
     private mutating func notePause(of identity: NodeIdentity, at now: Instant) {
         if dropped[identity] != nil { droppedRevision += 1 }
         guard let slot = fleet.slots[identity] else { return }
-        let isPaused = pauses[identity] != nil
-        if fleet[slot].isPaused != isPaused {
+        let isAbsent = pauses[identity] != nil
+        if fleet[slot].isAbsent != isAbsent {
             fleet.resumptions[slot] = now
             fleet.change(slot, at: now) { node in
-                node.isPaused = isPaused
+                node.isAbsent = isAbsent
                 node.isBackInPause = false
                 // The silence of a pause does not count.
                 node.heardUntil = node.heardUntil.map {

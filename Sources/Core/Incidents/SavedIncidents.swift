@@ -135,7 +135,7 @@ extension SavedIncidents.Open {
             verdict.timeout = .nanoseconds(node.timeout)
             let series = troubles.fleet.flapping[slot]
             return SavedIncidents.Node(
-                verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
+                verdict: verdict, pause: troubles.pause(of: slot, at: moment),
                 failures: series?.savedFailures ?? 0, longestPhase: series?.longestPhase ?? .zero,
                 onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
         }

@@ -26,7 +26,9 @@ package struct IdleOptions: Sendable {
         .init("beat phi-beat", "--every", with: "--schedule --cron"),
         .init("compare", "--seed", without: "--synthetic", "add --synthetic"),
         .init("detect", "--check-config", with: "--test-notify", "run them one after the other"),
-        .init("pause", "--for --until --until-heard --reason --by", with: "--list", "to pause nodes, leave out --list"),
+        .init(
+            "pause", "--for --until --until-heard --alerts-only --reason --by", with: "--list",
+            "to pause nodes, leave out --list"),
         .init("probe", "--to --log", with: "--check", "to probe the targets, leave out --check"),
         .init(
             "record", "--control --timeout --json --server-key", without: "--on --off",

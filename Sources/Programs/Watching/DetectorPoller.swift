@@ -16,6 +16,8 @@ package final class DetectorPoller: Sendable {
         var scopes: [String?] = []
         /// Nil if they were not asked for.
         var pauses: [NodeIdentity: Incident.Pause]?
+        /// Nil if no detector answered.
+        var alertPauses: [AlertPause]?
         /// By group, the nodes that a quorum hears but does not trust yet; nil if they were not asked for.
         var learning: [String: Int]?
         /// The nodes that all detectors that answered have dropped while they were down; nil if they were not asked for.
@@ -97,12 +99,14 @@ package final class DetectorPoller: Sendable {
         var pauses: [[NodeIdentity: Incident.Pause]] = []
         var dropped: [[DroppedNode]] = []
         var carriers: [[Carrier]] = []
+        var alertPauses: [[AlertPause]] = []
         for (index, detector) in detectors.enumerated() {
             do {
                 var client = try ControlClient(endpoint: detector.control)
                 let status = try client.status(within: .seconds(2))
                 answers.levels = answers.levels ?? status.levels.map(\.name)
                 answers.scopes[index] = status.alertScope
+                alertPauses.append(status.alertPauses ?? [])
                 if let silent = status.silentCarriers { carriers.append(silent) }
                 let needsLabels = wanted.needsLabels && answers.labels == nil
                 let paused = wanted.needsPauses || needsLabels ? try Self.nodes(in: .paused, at: &client) : []
@@ -122,6 +126,7 @@ package final class DetectorPoller: Sendable {
             }
         }
         answers.silentCarriers = Self.carriers(inAtLeast: quorum?.required ?? 1, of: carriers)
+        if !alertPauses.isEmpty { answers.alertPauses = Self.ofMajority(alertPauses) }
         if !pauses.isEmpty { answers.pauses = Self.ofMajority(pauses) }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
         if wanted.needsLabels, answers.labels == nil { wishes.withLock { $0.needsLabels = true } }
@@ -143,6 +148,11 @@ package final class DetectorPoller: Sendable {
         Dictionary(grouping: lists.joined(), by: \.key).compactMapValues { versions in
             versions.map(\.value).sorted { $0.until > $1.until }.dropFirst(lists.count / 2).first
         }
+    }
+
+    private static func ofMajority(_ lists: [[AlertPause]]) -> [AlertPause] {
+        let targets = lists.map { Set($0.map(\.target)) }
+        return lists.joined().filter { pause in 2 * targets.count { $0.contains(pause.target) } > lists.count }
     }
 
     private static func carriers(inAtLeast required: Int, of lists: [[Carrier]]) -> [Carrier]? {

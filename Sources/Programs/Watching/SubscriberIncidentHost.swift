@@ -66,7 +66,9 @@ package final class SubscriberIncidentHost: IncidentHost {
     package func receive(_ answers: DetectorPoller.Answers) {
         change { state in
             state.scope.note(scopes: answers.scopes)
-            var inputs = answers.labels.map { state.mirror.note(labels: $0) } ?? []
+            // These come first, because they take over from the pauses that restored incidents have.
+            var inputs = answers.alertPauses.map { [IncidentTracker.Input.alertPauses($0)] } ?? []
+            inputs += answers.labels.map { state.mirror.note(labels: $0) } ?? []
             inputs += state.mirror.note(levels: answers.levels ?? [])
             let time = time(of: MonotonicClock.now)
             if let pauses = answers.pauses { inputs += state.mirror.note(pauses: pauses, at: time) }

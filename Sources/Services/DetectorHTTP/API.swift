@@ -11,8 +11,9 @@ struct API: Sendable {
         case status, overview, incidents, nodes, node, groups, log, history, availability, policies, configuration
         case suggest, tune, pause, resume, forget
         case whatIf = "what-if"
+        case pauseAlerts = "pause-alerts"
 
-        var isChange: Bool { [.tune, .pause, .resume, .forget].contains(self) }
+        var isChange: Bool { [.tune, .pause, .pauseAlerts, .resume, .forget].contains(self) }
         var hasBody: Bool { isChange || self == .whatIf }
         var need: Admission.Need { isChange ? .token : self == .log ? .someTopics : .read }
     }
@@ -87,6 +88,7 @@ struct API: Sendable {
             frame = try ControlFrame(.tune, reading: body)
             frame.level = frame.level ?? ""  // without one, the request would list the policies
         case .pause: frame = try ControlFrame(.pause, reading: body)
+        case .pauseAlerts: frame = try ControlFrame(.pauseAlerts, reading: body)
         case .resume: frame = try ControlFrame(.resume, reading: body)
         case .forget: frame = try ControlFrame(.forget, reading: body)
         }

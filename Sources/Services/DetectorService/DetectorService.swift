@@ -69,7 +69,7 @@ package final class DetectorService: Service {
         let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
             requests: requests, pings: try PingInbox(), calls: try CallInbox(), publisher: inputs,
-            report: LoopReport(at: clocks.now),
+            incidents: try Mailbox(), report: LoopReport(at: clocks.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access,
             configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger),
             losses: StoredLosses(inState: configuration.state), clocks: clocks,

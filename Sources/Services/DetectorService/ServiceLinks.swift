@@ -1,6 +1,7 @@
 import Logging
 import PhiAccrual
 import PhiEventLoop
+import PhiNotifications
 import PhiReceivingService
 
 /// What the threads of a service share.
@@ -11,6 +12,8 @@ struct ServiceLinks: Sendable {
     let calls: CallInbox
     /// To the event publisher.
     let publisher: Mailbox<EventPublisherInput>
+    /// To the loop of incidents.
+    let incidents: Mailbox<IncidentLoop.Input>
     let report: LoopReport
     let limits: LimitLedger
     let delivered: DeliveredBytes

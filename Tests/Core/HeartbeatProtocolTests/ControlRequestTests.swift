@@ -61,6 +61,10 @@ import Testing
             #"{"do":"pause","id":0,"node":"lab/a","seconds":0.5}"#,
             .detector(.pause(pause(lab("a"), .milliseconds(500), "")))
         ),
+        (
+            #"{"do":"pause-alerts","id":0,"node":"lab/a","seconds":60}"#,
+            .detector(.pause(pause(alertsOf: lab("a"), .seconds(60))))
+        ),
         (#"{"do":"resume","id":0,"node":"lab/a"}"#, .detector(.resume(.node(lab("a"))))),
         (
             #"{"do":"resume","group":"lab","id":0,"labels":["rack=7"]}"#,
@@ -176,6 +180,12 @@ private func pause(_ node: NodeIdentity, _ duration: Duration, _ reason: String)
 }
 private func pause(_ target: NodeTarget, untilHeard limit: Duration) -> PauseRequest {
     guard let request = try? PauseRequest(target, for: limit, endsWhenHeard: true) else { fatalError("a good pause") }
+    return request
+}
+private func pause(alertsOf node: NodeIdentity, _ time: Duration) -> PauseRequest {
+    guard let request = try? PauseRequest(.node(node), for: time, isAlertsOnly: true) else {
+        fatalError("a good pause")
+    }
     return request
 }
 private func pattern(_ text: String) -> NodePattern {

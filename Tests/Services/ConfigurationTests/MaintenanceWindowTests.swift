@@ -61,10 +61,10 @@ import Testing
         let text = """
             maintenance:
               - {group: db, cron: "0 3 * * 0", for: 1h, timezone: Europe/Berlin}
-              - {node: "edge/*", label: rack=7, cron: "*/5 * 1 1 *", for: 90s}
+              - {node: "edge/*", label: rack=7, cron: "*/5 * 1 1 *", for: 90s, alerts_only: true}
             """
         let effective = try read(text)
-        #expect(effective.configuration.maintenance.count == 2)
+        #expect(effective.configuration.maintenance.map(\.isAlertsOnly) == [false, true])
         #expect(effective.configuration.maintenance[0].timeZone?.name == "Europe/Berlin")
         let again = try read(effective.yaml.joined(separator: "\n"))
         #expect(again.configuration.maintenance == effective.configuration.maintenance)
@@ -87,6 +87,7 @@ import Testing
         ("[{cron: '0 3 * * 0', for: 1h}]", "needs cron, for, and group, node, or label"),
         ("[{group: db, cron: '0 3 * * 0'}]", "needs cron, for, and group, node, or label"),
         ("[{group: db, cron: '0 3 * * 0', for: 1h, timezone: Mars/Base}]", #"unknown time zone "Mars/Base""#),
+        ("[{group: db, cron: '0 3 * * 0', for: 1h, alerts_only: maybe}]", "true or false"),
         ("[{group: db, cron: '0 3 * * 0', for: 900d}]", "at most 366d"),
         ("[{group: db, cron: '0 3 * * 0', fro: 1h}]", #"did you mean "for"?"#), ("[db]", "a mapping with the keys"),
     ]) func `is refused with what it needs`(value: String, reason: String) throws {

@@ -45,6 +45,7 @@ class NodeStatus(TypedDict, total=False):
     lost: int
     discarded: int
     pause: Pause
+    alert_pause: Pause
     job: str
     runs: dict[str, str]
     levels: dict[str, NodeAtLevel]
@@ -85,6 +86,7 @@ class Status(TypedDict, total=False):
     stamp_error_seconds: float
     holds: list[str]
     silent_carriers: list[dict[str, Any]]
+    alert_pauses: list[dict[str, Any]]
     limits: list[dict[str, Any]]
     open_incidents: int
     alert_scope: str

@@ -20,7 +20,7 @@ from ._keys import KeyPath
 _MAX_REQUEST = 65_536  # bytes; a longer one closes the connection
 _RESUME_TIME = 3.0  # s for which a node that fails tries to end its own pause
 _HEAD_START = 0.5  # s in which a detector can connect before the next one is tried too
-_CHANGES = ("pause", "resume", "forget", "tune")
+_CHANGES = ("pause", "pause-alerts", "resume", "forget", "tune")
 _TUNE_TIME = 60.0  # s; all nodes get their new timeouts before the answer
 
 
@@ -96,10 +96,17 @@ class Client:
             _own_pauses.note_pause(node, seconds, functools.partial(impatient.resume, node))
         return cast(Change, answer)
 
+    def pause_alerts(
+        self, node: str | None = None, *, seconds: float, reason: str | None = None,
+        nodes: str | None = None, group: str | None = None, labels: Mapping[str, str] | None = None,
+    ) -> Change:
+        """Pauses only alerts. Subscribers learn of a death as usual, and people learn of it when the pause ends."""
+        return cast(Change, self.request("pause-alerts", seconds=seconds, reason=reason, **_selection(node, nodes, group, labels)))
+
     def resume(
         self, node: str | None = None, *, nodes: str | None = None, group: str | None = None, labels: Mapping[str, str] | None = None,
     ) -> Change:
-        """Ends a planned absence. Select the nodes as you did for `pause`."""
+        """Ends a planned absence, and a pause of alerts. Select the nodes as you did for `pause`."""
         answer = self.request("resume", **_selection(node, nodes, group, labels))
         if node is not None:
             _own_pauses.note_resumption(node)

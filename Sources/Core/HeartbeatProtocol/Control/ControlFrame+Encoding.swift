@@ -54,7 +54,7 @@ extension ControlFrame {
             (level, policy) = (question.level, question.edit.description)
         case .suggest(let nodes): self.init(id: id, do: .suggest, to: .all(nodes))
         case .pause(let pause):
-            self.init(id: id, do: .pause, to: pause.target)
+            self.init(id: id, do: pause.isAlertsOnly ? .pauseAlerts : .pause, to: pause.target)
             if pause.endsWhenHeard { untilHeard = true }
             seconds = pause.duration.nanoseconds.seconds
             if !pause.reason.isEmpty { reason = pause.reason }

@@ -8,6 +8,8 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         case whatIf = "what-if"
         case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait, suggest
         case members
+        /// It is no field of `pause`, because an older detector would ignore that field, and stop suspecting the nodes.
+        case pauseAlerts = "pause-alerts"
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64

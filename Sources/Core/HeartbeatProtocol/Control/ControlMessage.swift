@@ -215,6 +215,8 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public var levels: [String: AtLevel]
         /// The node's planned absence, while it lasts.
         public var pause: Pause?
+        /// The pause of the node's alerts, while it lasts. It changes no verdict.
+        public var alertPause: Pause?
         /// The rule of a job in words, as in `JobAnswer`; nil for other nodes.
         public var job: String?
         /// The last and the next run of a job; nil for other nodes.
@@ -239,6 +241,7 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         private enum CodingKeys: String, CodingKey, CaseIterable {
             case group, node, key, state, since, cause, late, incarnation, life, restarts, sequence, phi, missing, lost
             case discarded, samples, labels, levels, pause, job, runs
+            case alertPause = "alert_pause"
             case silenceIsMinimum = "silence_is_minimum"
             case silenceSeconds = "silence_seconds"
             case expectedSeconds = "expected_seconds"
@@ -340,6 +343,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var alertScope: String?
     /// The nodes of each maintenance window; nil without any.
     package var maintenance: [NodeSelection]?
+    /// Nil without any.
+    package var alertPauses: [AlertPause]?
     /// What is wrong at present; nil from a detector before version 0.5.
     public var problems: [Problem]?
     /// Settings that would suit the fleet better, or a reload that is due, as sentences; nil if there are none.
@@ -394,12 +399,14 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         advice = try object.decodeIfPresent([String].self, forKey: .advice)
         alertScope = try object.decodeIfPresent(String.self, forKey: .alertScope)
         maintenance = try object.decodeIfPresent([NodeSelection].self, forKey: .maintenance)
+        alertPauses = try object.decodeIfPresent([AlertPause].self, forKey: .alertPauses)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster, receivers
         case problems, advice
         case alertScope = "alert_scope"
+        case alertPauses = "alert_pauses"
         case silentCarriers = "silent_carriers"
         case maintenance
         case openIncidents = "open_incidents"

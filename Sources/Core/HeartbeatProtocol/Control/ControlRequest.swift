@@ -130,6 +130,13 @@ package enum NodeTarget: Hashable, Sendable, CustomStringConvertible {
         case .all(let selection): selection.description
         }
     }
+
+    package func contains(_ node: NodeIdentity, labels: [String: String]) -> Bool {
+        switch self {
+        case .node(let identity): identity == node
+        case .all(let selection): selection.contains(group: node.group, node: node.name, labels: labels)
+        }
+    }
 }
 
 /// A planned absence of a node, or of all nodes of a selection, also of those that appear while it lasts.
@@ -137,6 +144,8 @@ package struct PauseRequest: Hashable, Sendable {
     package let target: NodeTarget
     /// Whether it ends earlier, with the third heartbeat after the node's next start.
     package let endsWhenHeard: Bool
+    /// Whether the nodes are suspected as usual, and only their alerts wait.
+    package let isAlertsOnly: Bool
     package let duration: Duration
     /// The reason, for people; may be empty.
     package let reason: String
@@ -153,8 +162,12 @@ package struct PauseRequest: Hashable, Sendable {
     ) throws(ControlError) { try self.init(.node(node), for: duration, reason: reason) }
 
     package init(
-        _ target: NodeTarget, for duration: Duration, endsWhenHeard: Bool = false, reason: String = ""
+        _ target: NodeTarget, for duration: Duration, endsWhenHeard: Bool = false, isAlertsOnly: Bool = false,
+        reason: String = ""
     ) throws(ControlError) {
+        guard !endsWhenHeard || !isAlertsOnly else {
+            throw ControlError(.malformed, "a pause of alerts cannot last until a node is heard: give it an end")
+        }
         guard duration > .zero, duration <= Self.maxDuration else {
             throw ControlError(
                 .malformed,
@@ -172,13 +185,14 @@ package struct PauseRequest: Hashable, Sendable {
                 "invalid reason \"\(reason.escapingControls)\": it contains control characters; write one line of text")
         }
         (self.target, self.duration, self.reason, self.endsWhenHeard) = (target, duration, reason, endsWhenHeard)
+        self.isAlertsOnly = isAlertsOnly
     }
 
     /// The same request, with the name of its key at the end of the reason.
     package func signed(by name: String) throws(ControlError) -> PauseRequest {
         let author = reason.isEmpty ? "by key \(name)" : ", by key \(name)"
         return try PauseRequest(
-            target, for: duration, endsWhenHeard: endsWhenHeard,
+            target, for: duration, endsWhenHeard: endsWhenHeard, isAlertsOnly: isAlertsOnly,
             reason: reason.cut(to: Self.maxReasonLength - author.utf8.count) + author)
     }
 }
@@ -205,6 +219,7 @@ extension ControlFrame.Action {
         case .whatIf: ["policy", "level", "group", "node", "nodes", "labels"]
         case .suggest: ["nodes", "group", "labels"]
         case .pause: ["node", "nodes", "group", "labels", "seconds", "until_heard", "reason"]
+        case .pauseAlerts: ["node", "nodes", "group", "labels", "seconds", "reason"]
         case .resume, .forget: ["node", "nodes", "group", "labels"]
         case .record: ["on"]
         case .backup: ["from", "cursor"]
@@ -258,14 +273,15 @@ extension ControlFrame {
             if isSelection { request.nodes = try selection(labels: labels ?? []) }
             return .detector(.whatIf(request))
         case .suggest: return .detector(.suggest(try selection(labels: labels ?? [])))
-        case .pause:
+        case .pause, .pauseAlerts:
             guard let seconds else { throw missing("seconds", "\"seconds\": 7200") }
             // `PauseRequest` rejects NaN and infinity as impossible durations.
             let time = Duration.nanoseconds(Int64(saturating: seconds * 1e9))
             return .detector(
                 .pause(
                     try PauseRequest(
-                        try target(), for: time, endsWhenHeard: untilHeard ?? false, reason: reason ?? "")))
+                        try target(), for: time, endsWhenHeard: action == .pause && untilHeard == true,
+                        isAlertsOnly: action == .pauseAlerts, reason: reason ?? "")))
         case .resume: return .detector(.resume(try target()))
         case .forget: return .detector(.forget(try target()))
         case .record:

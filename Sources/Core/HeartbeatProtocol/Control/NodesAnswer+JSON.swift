@@ -18,6 +18,15 @@ extension NodesAnswer.Node {
         func add(_ key: StaticString, ifPresent value: (some JSONScalar)?) {
             if isWanted(key) { line.add(key, ifPresent: value) }
         }
+        func add(_ key: StaticString, pause: NodesAnswer.Pause?) {
+            guard let pause, isWanted(key) else { return }
+            line.begin(key)
+            line.open()
+            line.add("reason", ifPresent: pause.reason)
+            line.add("seconds_left", ifPresent: pause.secondsLeft)
+            line.close()
+        }
+        add("alert_pause", pause: alertPause)
         add("cause", ifPresent: cause)
         add("discarded", ifPresent: discarded)
         add("expected_seconds", ifPresent: expectedSeconds)
@@ -42,13 +51,7 @@ extension NodesAnswer.Node {
         add("lost", ifPresent: lost)
         add("missing", ifPresent: missing)
         add("node", ifPresent: node)
-        if let pause, isWanted("pause") {
-            line.begin("pause")
-            line.open()
-            line.add("reason", ifPresent: pause.reason)
-            line.add("seconds_left", ifPresent: pause.secondsLeft)
-            line.close()
-        }
+        add("pause", pause: pause)
         add("phi", ifPresent: phi)
         add("restarts", ifPresent: restarts)
         if let runs, isWanted("runs") {

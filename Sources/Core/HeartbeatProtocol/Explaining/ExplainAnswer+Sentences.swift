@@ -148,6 +148,10 @@ extension ExplainAnswer {
                     ? "Paused for another \(time)."
                     : "Paused for another \(time); reason: \(pause.reason)."
             },
+            node.alertPause.map { pause in
+                let reason = pause.reason.isEmpty ? "" : "; reason: \(pause.reason)"
+                return "Its alerts are paused for another \(pause.secondsLeft.formattedDuration)\(reason)."
+            },
             heldSeconds.map {
                 "Suspicions of this node have been held back for \($0.formattedDuration): many nodes fell silent at once."
             },

@@ -36,7 +36,8 @@ package struct AlertForecast: Sendable {
     package func outlook(of node: NodeIdentity, explainedBy answer: ExplainAnswer) -> AlertOutlook? {
         let followsFirstLevel = answer.job != nil || level == nil
         let counting = answer.levels.first { followsFirstLevel || $0.name == level }
-        guard let counting, let time = answer.at, answer.pause == nil, counting.state != Verdict.left.rawValue else {
+        let isPaused = answer.pause != nil || answer.node.alertPause != nil
+        guard let counting, let time = answer.at, !isPaused, counting.state != Verdict.left.rawValue else {
             return nil
         }
         let now = moment.instant(of: time)

@@ -20,7 +20,7 @@ extension NodeTroubles {
         if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse(as: clock) }
         if verdict.isProbed { fleet[clock: slot]?.noteFailedProbe(at: began) }
         let wasPaused = pauses[verdict.node] != nil || fleet.resumptions[slot] ?? .earliest > began - verdict.silence
-        if wasPaused { fleet[clock: slot]?.noteUntypical() }
+        if wasPaused || fleet[slot].hasPausedAlerts { fleet[clock: slot]?.noteUntypical() }
         let evidence = [verdict.grounds.timeOfEvidence(ifBegunAt: suspectedAt), evidenceOfFirstLevel[verdict.node]]
         for instant in evidence.compactMap(\.self) { fleet[clock: slot]?.noteEvidence(at: instant) }
     }
@@ -115,7 +115,7 @@ extension NodeTroubles {
     mutating func examine(_ slot: Slot, at moment: Moment) {
         let now = moment.now
         let identity = fleet[slot].identity
-        if fleet[slot].heardUntil ?? .never <= now, !fleet[slot].isPaused {
+        if fleet[slot].heardUntil ?? .never <= now, !fleet[slot].isAbsent {
             noteRenewedSilence(of: identity, after: .zero, at: moment.time, now)
         }
         followReturn(of: slot, at: now)

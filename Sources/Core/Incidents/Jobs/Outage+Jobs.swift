@@ -27,13 +27,13 @@ extension Fleet {
 
     /// The wait counts from the bad run, also if that comes to light late. The time of a pause does not count.
     func startOfTrouble(ofJob slot: Slot, _ verdict: NodeVerdict, suspectedAt: Instant) -> Instant {
-        guard !self[slot].isPaused else { return suspectedAt }
+        guard !self[slot].isAbsent else { return suspectedAt }
         return min(suspectedAt, max(suspectedAt - verdict.lateness, resumptions[slot] ?? .earliest))
     }
 
     /// A frequent job that has failed only during a pause gets its next run first. Nil for any other suspicion.
     func timeForNextRun(of slot: Slot, _ verdict: NodeVerdict, at now: Instant) -> Duration? {
-        guard let resumed = resumptions[slot], self[slot].isPaused || now - resumed < IncidentTiming.grace,
+        guard let resumed = resumptions[slot], self[slot].isAbsent || now - resumed < IncidentTiming.grace,
             let failed = verdict.run?.failed, failed < verdict.since.earlier(by: .milliseconds(250)),
             let next = verdict.run?.nextDeadline
         else { return nil }

@@ -101,7 +101,7 @@ struct Domains: Sendable {
             domains[index].watched += sign
             if node.isDown {
                 domains[index].down += sign
-            } else if !node.isPaused || node.isBackInPause {
+            } else if !node.isAbsent || node.isBackInPause {
                 domains[index].up += sign
             }
         }

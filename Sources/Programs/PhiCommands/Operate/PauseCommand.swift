@@ -19,10 +19,14 @@ struct PauseCommand: ParsableCommand {
             detector publishes an event when the pause of a node begins, and when it ends. A pause of a pattern, a group, or \
             a label also applies to nodes that appear while it lasts.
 
+            Subscribers, such as load balancers, do not learn of a death during a pause. With --alerts-only, they do: the \
+            nodes are suspected as usual, and only their alerts wait for the end of the pause.
+
             Examples:
             phi pause edge/edge-1 --for 2h --reason 'kernel update'
             phi pause --group db --until 06:00
             phi pause 'edge/*' --until-heard
+            phi pause --group shop --until 07:00 --alerts-only
             phi pause --list
             """)
 
@@ -36,6 +40,8 @@ struct PauseCommand: ParsableCommand {
     var until: String?
     @Flag(help: "End the pause of a node when it has been away, and has then sent three heartbeats.")
     var untilHeard = false
+    @Flag(help: "Pause only the alerts. The nodes are suspected as usual, so subscribers still learn of a death.")
+    var alertsOnly = false
     @Option(help: ArgumentHelp("Reason, which the events contain.", valueName: "text"))
     var reason = ""
     @Option(
@@ -55,6 +61,9 @@ struct PauseCommand: ParsableCommand {
         guard time == nil || until == nil else {
             throw ValidationError("--for and --until cannot be combined: use one of them")
         }
+        guard !alertsOnly || !untilHeard else {
+            throw ValidationError("--alerts-only and --until-heard cannot be combined: use --for or --until")
+        }
         try nodes.all.requireNodes()
         _ = try Parsing.explained { try request(.all(NodeSelection()), at: .now) }
     }
@@ -62,7 +71,7 @@ struct PauseCommand: ParsableCommand {
     private func request(_ target: NodeTarget, at now: Timestamp) throws -> PauseRequest {
         let author = by.isEmpty || (try? service.endpoint)?.security.hasKeys == true ? nil : "by \(by) (unverified)"
         return try PauseRequest(
-            target, for: duration(at: now), endsWhenHeard: untilHeard,
+            target, for: duration(at: now), endsWhenHeard: untilHeard, isAlertsOnly: alertsOnly,
             reason: [reason.isEmpty ? nil : reason, author].compactMap(\.self).joined(separator: ", "))
     }
 
@@ -97,26 +106,34 @@ struct PauseCommand: ParsableCommand {
         try service.answer(nodes.all.targets(at: service)) {
             .pause(try request($0, at: now))
         } asText: { (answer: PauseAnswer) in
-            "\(answer.node) is not suspected until \(times.format(answer.until))"
+            "\(answer.node) \(alertsOnly ? "raises no alert" : "is not suspected") until \(times.format(answer.until))"
         } forSelection: { selection, answer in
             let end = answer.until.map { " until \(times.format($0))" } ?? ""
-            return "\(counted(answer.nodes, "node")) of \(selection), and nodes that join, are not suspected\(end)"
+            let effect = alertsOnly ? "raise no alert" : "are not suspected"
+            return "\(counted(answer.nodes, "node")) of \(selection), and nodes that join, \(effect)\(end)"
         }
+        guard !service.json else { return }
+        Console.print(
+            alertsOnly
+                ? "Subscribers still learn of a death. If a node is down when the pause ends, its alert comes then."
+                : "Subscribers will not learn of a death during the pause. To spare only people, use --alerts-only.")
     }
 
     private func printList() throws {
         var client = try service.makeClient()
         let selection = try nodes.selection
         let paused = try client.nodes(within: service.timeout ?? .seconds(3)).filter {
-            $0.pause != nil && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
+            ($0.pause != nil || $0.alertPause != nil)
+                && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
         }
         if service.json { return Console.print(try WireJSON.encode(paused)) }
         let (times, now) = (times.text(), Timestamp.now)
         for node in paused.sorted(by: { $0.sortKey < $1.sortKey }) {
-            guard let pause = node.pause else { continue }
-            let end = now.unixNanoseconds.addingSaturated(Int64(saturating: pause.secondsLeft * 1e9))
-            let until = times.format(Timestamp(unixNanoseconds: end))
-            Console.print("\(node.title.padded(to: 24)) until \(until)  \(pause.reason.escapingControls)")
+            for case (let pause?, let remark) in [(node.pause, ""), (node.alertPause, ", alerts only")] {
+                let end = now.unixNanoseconds.addingSaturated(Int64(saturating: pause.secondsLeft * 1e9))
+                let until = times.format(Timestamp(unixNanoseconds: end))
+                Console.print("\(node.title.padded(to: 24)) until \(until)\(remark)  \(pause.reason.escapingControls)")
+            }
         }
         // A detector before version 0.3 has no incidents.
         let incidents = try? client.incidents(of: selection, within: service.timeout ?? .seconds(3))

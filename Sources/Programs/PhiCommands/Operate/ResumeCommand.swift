@@ -7,7 +7,7 @@ struct ResumeCommand: ParsableCommand {
         commandName: "resume",
         abstract: "End the pause of nodes early.",
         discussion: """
-            The detector suspects the nodes again if they are silent. If you paused a pattern, a group, or a label, select \
+            The detector suspects the nodes again if they are silent, and their alerts no longer wait. If you paused a pattern, a group, or a label, select \
             the nodes in the same way here. Otherwise, nodes that appear later are still paused.
 
             Examples:

@@ -236,6 +236,7 @@ struct StatusCommand: AsyncParsableCommand {
                 "note: alerts have no link that opens on another machine: set external_url to the URL of the live page, or to off"
             )
         }
+        lines += Self.lines(report.service.alertPauses ?? [], table.times)
         lines += report.warnings.map { Colour.amber("warning: \($0)".escapingControls) }
         lines += IncidentTable(times: table.times, now: .now, listsAll: all).lines(report.dropped)
         let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))
@@ -248,6 +249,18 @@ struct StatusCommand: AsyncParsableCommand {
             lines.insert(selectsAll ? headline : "whole fleet: \(headline)", at: 0)
         }
         return lines + table.lines(report.nodes)
+    }
+
+    private static func lines(_ pauses: [AlertPause], _ times: TimeText) -> [String] {
+        let lasting = pauses.filter { $0.secondsLeft > 0 }
+        let lines = lasting.prefix(10).map { pause in
+            let exceptions = pause.resumed.isEmpty ? "" : ", except for \(counted(pause.resumed.count, "node"))"
+            let reason = pause.reason.isEmpty ? "" : ": \(pause.reason)"
+            let line = "alerts of \(pause.target) are paused until \(times.format(pause.until))\(exceptions)\(reason)"
+            return line.escapingControls
+        }
+        let rest = lasting.count - lines.count
+        return lines + (rest > 0 ? ["… and \(counted(rest, "more pause")) of alerts: see 'phi pause --list'"] : [])
     }
 
     /// Nil for a receiver that works.

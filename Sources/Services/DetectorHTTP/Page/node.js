@@ -52,6 +52,7 @@ function facts({ node, levels: [first], job: runs, elsewhere, address, target, p
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
+    node.alert_pause && `Its alerts are paused for another ${duration(node.alert_pause.seconds_left)}${node.alert_pause.reason && `: ${node.alert_pause.reason}`}.`,
   ];
   const ago = `${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago`;
   const every = node.expected_seconds == null ? '' : ` every ${duration(node.expected_seconds)}`;
@@ -188,8 +189,9 @@ fields.slider.onchange = fields.scope.onchange = tryPolicy;
 onSubmit($('what-if'), tryPolicy);
 $('apply').onclick = () => tune({ policy: fields.policy.value });
 $('unset').onclick = () => tune({ unset: true });
-onSubmit($('maintain'), ({ minutes, reason }) => may('pause')
-  && report('maintained', 'pause', { node: name, seconds: minutes * 60, reason }, ({ until }) => [`Paused until ${time(until)}.`]));
+onSubmit($('maintain'), ({ minutes, reason, alertsOnly }) => may('pause')
+  && report('maintained', alertsOnly ? 'pause-alerts' : 'pause', { node: name, seconds: minutes * 60, reason },
+    ({ until }) => [`${alertsOnly ? 'Alerts are paused' : 'Paused'} until ${time(until)}.`]));
 $('resume').onclick = () => may('pause')
   && report('maintained', 'resume', { node: name }, (answer) => [answer.was_paused ? 'Resumed.' : 'The node was not paused.']);
 $('forget').onclick = () => may('forget') && confirm(`Forget ${name}, and all that the detector learned about it?`)

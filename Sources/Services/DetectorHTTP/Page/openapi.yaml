@@ -384,6 +384,26 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
+  /pause-alerts:
+    post:
+      operationId: pause-alerts
+      summary: Pause only the alerts of nodes, which are suspected as usual
+      security: [{token: [pause]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              allOf: [{$ref: "#/components/schemas/Target"}]
+              type: object
+              required: [seconds]
+              properties:
+                seconds: {type: number, exclusiveMinimum: 0, maximum: 31622400}
+                reason: {type: string, maxLength: 200}
+            example: {node: edge/edge-1, seconds: 600}
+      responses:
+        "200": {$ref: "#/components/responses/Changed"}
+        default: {$ref: "#/components/responses/Error"}
   /resume:
     post:
       operationId: resume
@@ -675,6 +695,19 @@ components:
         malformed: {$ref: "#/components/schemas/Counts"}
         holds: {$ref: "#/components/schemas/Texts"}
         silent_carriers: {type: array, items: {$ref: "#/components/schemas/Carrier"}}
+        alert_pauses:
+          type: array
+          description: The pauses of alerts. Absent if there is none
+          items:
+            type: object
+            required: [until, seconds_left, reason]
+            properties:
+              node: {type: string}
+              selection: {type: object}
+              resumed: {type: array, items: {type: string}}
+              until: {$ref: "#/components/schemas/Time"}
+              seconds_left: {type: number}
+              reason: {type: string}
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
         open_incidents: {type: integer}
@@ -825,6 +858,7 @@ components:
             started: {type: string}
             due: {type: string}
         pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
+        alert_pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
         levels: {type: object, additionalProperties: {$ref: "#/components/schemas/Level"}}
     Level:
       type: object

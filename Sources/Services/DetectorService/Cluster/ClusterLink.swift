@@ -13,7 +13,6 @@ package final class ClusterLink: Sendable {
     package let clock: AgreedClock
     let receivers: Mutex<[ReceiverStatus]>
     let troubles = Mutex<[String]>([])
-    let incidentInputs: Mailbox<IncidentLoop.Input>
     private let snapshot: Mutex<(status: ClusterStatus, standing: ClusterStanding, fleet: ShownFleet)>
     private let operators = WaitingClients<Answer>()
     private let links: ServiceLinks
@@ -24,7 +23,6 @@ package final class ClusterLink: Sendable {
         self.links = links
         self.clock = clock
         reports = try Mailbox()
-        incidentInputs = try Mailbox()
         receivers = Mutex([])
         snapshot = Mutex((status, ClusterStanding(at: links.now), ShownFleet()))
     }
@@ -53,7 +51,7 @@ package final class ClusterLink: Sendable {
 
     package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: links.now)) }
     package func send(_ input: JournalInput) { links.publisher.put(.common(input)) }
-    package func send(_ input: IncidentTracker.Input) { incidentInputs.put(.tracker(input)) }
+    package func send(_ input: IncidentTracker.Input) { links.incidents.put(.tracker(input)) }
 
     package func deliver(_ answers: [PingAnswer]) { links.pings.deliver(answers) }
     package func deliver(_ answer: Answer) { operators.answer(answer.ticket, with: answer) }

@@ -111,9 +111,8 @@ extension WatchedFleet {
             silenceSeconds: nil, expectedSeconds: nil,
             missing: 0, discarded: 0, samples: 0, labels: common.labels,
             levels: Dictionary(uniqueKeysWithValues: zip(names, levels)))
-        node.pause = pause.map {
-            NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
-        }
+        node.pause = NodesAnswer.Pause(pause, at: now)
+        node.alertPause = NodesAnswer.Pause(pauses.alertPause(of: identity, labels: common.labels, at: now), at: now)
         common.overrule(&node, levels: names)
         return node
     }

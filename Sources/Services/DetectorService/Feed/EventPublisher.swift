@@ -406,6 +406,7 @@ struct EventPublisher: ~Copyable {
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
         answer.cluster?.nodes = cluster?.link.fleet.count
         answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
+        answer.alertPauses = status.alertPauses.isEmpty ? nil : status.alertPauses
         answer.problems = sources.problems
         answer.silentCarriers = links.report.turn(at: links.now).silentCarriers
         var advice = [links.configurationWatch.warning].compactMap(\.self) + links.downNodes.advice.withLock { $0 }

@@ -100,6 +100,7 @@ package struct DetectorStatus: Sendable {
     var policies: PolicyTable
     package var gossip: GossipStatus?
     var maintenance: [NodeSelection] = []
+    var alertPauses: [AlertPause] = []
 }
 
 extension PolicyTable {

@@ -294,7 +294,8 @@ struct WatchedFleet: ~Copyable {
 
     /// Ends all pauses of a node. Returns whether it had one.
     mutating func resume(_ node: NodeIdentity, at now: Instant) -> Bool {
-        let wasPaused = detector.pause(of: NodeKey(of: node)) != nil
+        let hadPausedAlerts = pauses.alertPause(of: node, labels: labels[node], at: now) != nil
+        let wasPaused = hadPausedAlerts || detector.pause(of: NodeKey(of: node)) != nil
         pauses.resume(node, labels: labels[node], at: now)
         updatePause(of: node, at: now)
         return wasPaused
@@ -311,9 +312,15 @@ struct WatchedFleet: ~Copyable {
 
     /// Ends all pauses of a node that is down and no longer watched. Returns whether it had one.
     mutating func resume(_ node: NodeIdentity, dropped: DroppedNode, at now: Instant) -> Bool {
+        let hadPausedAlerts = pauses.alertPause(of: node, labels: dropped.labels, at: now) != nil
         pauses.resume(node, labels: dropped.labels, at: now)
+        reportEndOfPause(of: node, dropped: dropped)
+        return hadPausedAlerts || dropped.pausedUntil != nil
+    }
+
+    /// The plan no longer has a planned absence for a node that is down and no longer watched.
+    mutating func reportEndOfPause(of node: NodeIdentity, dropped: DroppedNode) {
         if dropped.pausedUntil != nil, !isKnownToCluster(node) { report(.resumed, of: node, labels: dropped.labels) }
-        return dropped.pausedUntil != nil
     }
 
     func isKnownToCluster(_ node: NodeIdentity) -> Bool { sharing?.nodes[node] != nil }

@@ -13,8 +13,8 @@ final class IncidentLink: Sendable {
     let report: IncidentReport
     let availability: AvailabilityLink
 
-    init(_ notifier: Notifier, _ report: IncidentReport, cluster: ClusterLink?) throws {
-        (self.notifier, self.report, inputs) = (notifier, report, try cluster?.incidentInputs ?? Mailbox())
+    init(_ notifier: Notifier, _ report: IncidentReport, inputs: Mailbox<IncidentLoop.Input>) throws {
+        (self.notifier, self.report, self.inputs) = (notifier, report, inputs)
         availability = try AvailabilityLink()
     }
 

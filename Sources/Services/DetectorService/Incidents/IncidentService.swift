@@ -39,7 +39,7 @@ struct IncidentService: Sendable {
         let restored = AvailabilityLoop.Restored(pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
-            let link = try IncidentLink(notifier, report, cluster: cluster)
+            let link = try IncidentLink(notifier, report, inputs: links.incidents)
             let host = DetectorIncidentHost(
                 link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
             let time = Timestamp(unixNanoseconds: links.clocks.wall())

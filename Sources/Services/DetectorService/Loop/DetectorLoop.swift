@@ -60,6 +60,8 @@ struct DetectorLoop: ~Copyable {
         log = LoopLog(links.logger)
         turn = DetectorTurn(at: links.now)
         lastFlush = links.now
+        // Incidents must have these before their first snapshot, or a restart would end the pauses for a moment.
+        chores.passOnAlertPauses(of: self.fleet.pauses, links)
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -221,6 +223,7 @@ struct DetectorLoop: ~Copyable {
         for (node, change) in fleet.dequeueUnpublishedChanges(at: links.now) where learnedState != nil {
             links.publisher.put(.numbered(.unpublished(node, change)))
         }
+        chores.passOnAlertPauses(of: fleet.pauses, links)
         let changes = fleet.pauses.dequeueChanges()
         if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
         for report in fleet.dequeueReports() { cluster?.reports.put(report) }

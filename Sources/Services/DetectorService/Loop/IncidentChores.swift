@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 
-/// What the detector loop does for incidents from time to time: it forgets replaced nodes, and reports unknown runs.
+/// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs.
 struct IncidentChores {
+    private var alertRevision = 0
     private var next = Instant(nanoseconds: .min)
     /// The offset of the wall clock at which no run was unknown. Only a start, a step of that clock, or the outage of a carrier makes one so.
     private var quietOffset: Int64?
@@ -10,6 +11,12 @@ struct IncidentChores {
 
     private static let interval = Duration.seconds(2)
     private static let maxNamed = 8
+
+    mutating func passOnAlertPauses(of plan: borrowing PausePlan, _ links: ServiceLinks) {
+        guard plan.alertRevision != alertRevision else { return }
+        alertRevision = plan.alertRevision
+        links.incidents.put(.tracker(.alertPauses(plan.alertPauses(at: links.now))))
+    }
 
     mutating func perform(in fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         guard now >= next else { return }
@@ -26,6 +33,7 @@ struct IncidentChores {
         quietOffset = runs.isEmpty ? fleet.wallOffset : nil
         let time = fleet.civilTime(of: now).unixNanoseconds
         let due = runs.filter { !$0.isPaused && $0.run.alertTime ?? .max <= time }
+            .filter { fleet.pauses.alertPause(of: $0.job, labels: fleet.labels[$0.job], at: now) == nil }
         let summaries = Dictionary(grouping: due, by: \.job.group).mapValues { runs in
             let named = runs.map { "\($0.job) (\(Timestamp(unixNanoseconds: $0.run.time).forPeople))" }.sorted().prefix(
                 Self.maxNamed)

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiDurableFiles
 import PhiHeartbeatProtocol
 import PhiStateStore
@@ -22,13 +23,18 @@ struct PauseEntry: Sendable {
     var reason = ""
     /// Whether the pause ends for a node that is back.
     var endsWhenHeard = false
+    /// Whether the pause is for incidents alone, and never reaches the detector.
+    var isAlertsOnly = false
 
     /// The same in all detectors of a cluster, so that a node that is resumed at one of them leaves the window everywhere.
-    static func id(ofWindow nodes: NodeSelection, endingAt end: Int64) -> Int64 {
-        1 + (Int64(fingerprint(["\(nodes)", "\(end)"]).prefix(13), radix: 16) ?? 0)
+    static func id(of window: MaintenanceWindow, endingAt end: Int64) -> Int64 {
+        let parts = ["\(window.nodes)", "\(end)"] + (window.isAlertsOnly ? ["alerts"] : [])
+        return 1 + (Int64(fingerprint(parts).prefix(13), radix: 16) ?? 0)
     }
 
     var isPause: Bool { kind == .request || kind == .window }
+    /// Whether it is a pause in which the detector does not suspect its nodes.
+    var isAbsence: Bool { isPause && !isAlertsOnly }
 
     var needsLabels: Bool {
         guard case .all(let selection) = target else { return false }
@@ -39,14 +45,9 @@ struct PauseEntry: Sendable {
     func isOfWindow(endingAt end: Instant) -> Bool {
         kind != .request && max(until, end) - min(until, end) < .seconds(1)
     }
-
-    func selects(_ node: NodeIdentity, labels: [String: String]) -> Bool {
-        guard case .all(let selection) = target else { return target == .node(node) }
-        return selection.contains(group: node.group, node: node.name, labels: labels)
-    }
 }
 
-/// An entry is stored as the request `pause`, or as `resume` with the id of the entry that it has ended.
+/// An entry is stored as the request `pause` or `pause-alerts`, or as `resume` with the id of the entry that it has ended.
 extension PauseEntry {
     /// Nil if the stored request cannot be read.
     init?(_ stored: StoredSelectionPause, wallOffset: Int64) {
@@ -58,6 +59,7 @@ extension PauseEntry {
             target = request.target
             reason = request.reason
             endsWhenHeard = request.endsWhenHeard
+            isAlertsOnly = request.isAlertsOnly
             // Earlier versions stored no id with requests either.
             kind = frame.id == 0 && reason == Self.reasonOfWindows ? .window : .request
         case .detector(.resume(let resumed))?:
@@ -75,8 +77,9 @@ extension PauseEntry {
 
     func stored(wallOffset: Int64) -> StoredSelectionPause? {
         // The row has the end, so the request's duration does not matter.
-        guard let request = try? PauseRequest(target, for: .seconds(1), endsWhenHeard: endsWhenHeard, reason: reason)
-        else { return nil }
+        let request = try? PauseRequest(
+            target, for: .seconds(1), endsWhenHeard: endsWhenHeard, isAlertsOnly: isAlertsOnly, reason: reason)
+        guard let request else { return nil }
         var frame = ControlFrame(.detector(isPause ? .pause(request) : .resume(target)))
         switch kind {
         case .request: frame.id = id

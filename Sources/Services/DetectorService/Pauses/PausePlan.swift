@@ -12,6 +12,8 @@ import PhiStateStore
 ///
 /// A request for the same target as an earlier one corrects that one, and may shorten it. To resume a node ends all pauses that it has
 /// at that time. Those of selections go on for the other nodes, so the plan also keeps an entry that exempts the node from them.
+///
+/// Pauses of alerts form a second union. The detector never learns of them. Incidents get them as one list, `alertPauses(at:)`.
 struct PausePlan {
     /// Each new node is compared with at most so many selections, besides those of windows.
     static let maxSelections = 100
@@ -29,6 +31,9 @@ struct PausePlan {
     private var lastID: Int64 = 0
     /// Rises with each change of the entries.
     private(set) var revision = 0
+    /// Rises with each change that may concern `alertPauses(at:)`.
+    private(set) var alertRevision = 0
+    private var alertPauseCount = 0
     /// The keys of `ofNodes`, in the order in which they are cleaned.
     private var cleaningOrder: Deque<NodeKey> = []
     /// What turns an instant into Unix nanoseconds.
@@ -53,7 +58,33 @@ struct PausePlan {
     ///
     /// If any of the requests lasts only until the node is heard, the detector must report that. The others then apply again.
     func pause(of node: NodeIdentity, labels: [String: String], at now: Instant) -> Pause? {
-        let covering = entries(covering: node, labels: labels, at: now)
+        Self.union(of: entries(covering: node, labels: labels, at: now).filter(\.isAbsence))
+    }
+
+    /// The same for the pauses of alerts.
+    func alertPause(of node: NodeIdentity, labels: [String: String], at now: Instant) -> Pause? {
+        guard alertPauseCount > 0 else { return nil }
+        return Self.union(of: entries(covering: node, labels: labels, at: now).filter(\.isAlertsOnly))
+    }
+
+    /// A pause that is over stays in the list until `removeEnded`. By then a window that follows it has begun, so there is no gap.
+    func alertPauses(at now: Instant) -> [AlertPause] {
+        guard alertPauseCount > 0 else { return [] }
+        let all = ofSelections + ofNodes.values.joined()
+        var resumed: [Int64: Set<NodeIdentity>] = [:]
+        for entry in all {
+            guard case .exemption(let id) = entry.kind, case .node(let node) = entry.target else { continue }
+            resumed[id, default: []].insert(node)
+        }
+        return all.filter(\.isAlertsOnly).sorted { $0.id < $1.id }.map { entry in
+            AlertPause(
+                of: entry.target, except: resumed[entry.id] ?? [],
+                until: Timestamp(unixNanoseconds: entry.until.nanoseconds.addingSaturated(wallOffset)),
+                secondsLeft: max(.zero, entry.until - now).nanoseconds.seconds, reason: entry.reason)
+        }
+    }
+
+    private static func union(of covering: [PauseEntry]) -> Pause? {
         guard let longest = covering.max(by: { ($0.until, $0.id) < ($1.until, $1.id) }) else { return nil }
         return Pause(
             until: longest.until, reason: longest.reason, endsWhenHeard: covering.contains(where: \.endsWhenHeard))
@@ -62,7 +93,7 @@ struct PausePlan {
     private func entries(covering node: NodeIdentity, labels: [String: String], at now: Instant) -> [PauseEntry] {
         let key = NodeKey(of: node)
         let own = ofNodes[key] ?? []
-        let selecting = ofSelections.filter { $0.selects(node, labels: labels) || presumed[key] == $0.target }
+        let selecting = ofSelections.filter { $0.target.contains(node, labels: labels) || presumed[key] == $0.target }
         return (own + selecting).filter { entry in
             entry.isPause && entry.until > now && !own.contains { $0.kind == .exemption(from: entry.id) }
         }
@@ -82,17 +113,20 @@ struct PausePlan {
 
     /// - Throws: If there is no room for a further selection. Then nothing changes.
     mutating func add(_ request: PauseRequest, until: Instant, at now: Instant) throws(ControlError) {
-        let others = ofSelections.count { $0.kind == .request && $0.until > now && $0.target != request.target }
+        func isCorrected(_ entry: PauseEntry) -> Bool {
+            entry.kind == .request && entry.target == request.target && entry.isAlertsOnly == request.isAlertsOnly
+        }
+        let others = ofSelections.count { $0.kind == .request && $0.until > now && !isCorrected($0) }
         if case .all = request.target, others >= Self.maxSelections {
             throw ControlError(
                 .refused,
                 "\(others) pauses of groups, patterns, and labels are the maximum: end one with 'phi resume'")
         }
-        remove(of: request.target) { $0.kind == .request }
+        remove(of: request.target, where: isCorrected)
         add(
             PauseEntry(
                 id: nextID(at: now), kind: .request, target: request.target, until: until, reason: request.reason,
-                endsWhenHeard: request.endsWhenHeard))
+                endsWhenHeard: request.endsWhenHeard, isAlertsOnly: request.isAlertsOnly))
     }
 
     /// Ends the requests and windows of exactly this selection, so that they pause no further node.
@@ -136,11 +170,11 @@ struct PausePlan {
     mutating func adopt(_ stored: StoredPause, labels: [String: String], at now: Instant) {
         let until = instant(ofWallTime: stored.until)
         guard until > (pause(of: stored.node, labels: labels, at: now)?.until ?? now) + Self.tolerance else { return }
-        if let origin = ofSelections.first(where: { $0.isPause && $0.needsLabels && Self.isSame($0.until, until) }) {
+        if let origin = ofSelections.first(where: { $0.isAbsence && $0.needsLabels && Self.isSame($0.until, until) }) {
             presumed[stored.key] = origin.target
             return
         }
-        remove(of: .node(stored.node), where: \.isPause)
+        remove(of: .node(stored.node), where: \.isAbsence)
         add(
             PauseEntry(
                 id: nextID(at: now), kind: .request, target: .node(stored.node), until: until, reason: stored.reason,
@@ -168,17 +202,24 @@ struct PausePlan {
         maintenance.begun(at: now.nanoseconds.addingSaturated(wallOffset)).compactMap { window, end in
             let until = instant(ofWallTime: end)
             let target = NodeTarget.all(window.nodes)
+            func isOfOtherKind(_ entry: PauseEntry) -> Bool {
+                entry.isPause && entry.isAlertsOnly != window.isAlertsOnly
+            }
             // After a restart or a reload, a window may be known already, or have been ended by an operator.
-            let isKnown = ofSelections.contains { $0.target == target && $0.isOfWindow(endingAt: until) }
+            let isKnown = ofSelections.contains { entry in
+                entry.target == target && entry.isOfWindow(endingAt: until) && !isOfOtherKind(entry)
+            }
             guard !isKnown else { return nil }
             // A window may begin again before it has ended. Its earlier entries must not pile up.
             let latestEnds = maintenance.ends.map { instant(ofWallTime: $0) }
-            remove(of: target) { $0.kind != .request && $0.until < until && !latestEnds.contains(where: $0.isOfWindow) }
+            remove(of: target) { entry in
+                let isEarlier = entry.kind != .request && entry.until < until
+                return isEarlier && !isOfOtherKind(entry) && !latestEnds.contains(where: entry.isOfWindow)
+            }
             insert(
                 PauseEntry(
-                    id: PauseEntry.id(ofWindow: window.nodes, endingAt: end), kind: .window, target: target,
-                    until: until, reason: PauseEntry.reasonOfWindows
-                ))
+                    id: PauseEntry.id(of: window, endingAt: end), kind: .window, target: target, until: until,
+                    reason: PauseEntry.reasonOfWindows, isAlertsOnly: window.isAlertsOnly))
             return window.nodes
         }
     }
@@ -264,6 +305,8 @@ struct PausePlan {
 
     private mutating func insert(_ entry: PauseEntry) {
         revision += 1
+        if entry.isAlertsOnly { alertPauseCount += 1 }
+        if alertPauseCount > 0 { alertRevision += 1 }
         guard case .node(let node) = entry.target else { return ofSelections.append(entry) }
         let key = NodeKey(of: node)
         if ofNodes[key] == nil { cleaningOrder.append(key) }
@@ -294,6 +337,8 @@ struct PausePlan {
             ofNodes[key] = ofNodes[key]?.filter(keep)
         }
         revision += removed.count
+        if alertPauseCount > 0 { alertRevision += removed.count }
+        alertPauseCount -= removed.count(where: \.isAlertsOnly)
         changes += removed.map { .selectionPauseEnd($0.id) }
         sharedChanges += removed.map { .remove(.pause($0.id)) }
         return removed

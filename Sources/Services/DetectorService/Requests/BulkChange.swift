@@ -84,6 +84,7 @@ struct BulkChange: Sendable {
         to node: NodeIdentity, _ key: NodeKey, in fleet: inout WatchedFleet, at now: Instant
     ) -> Bool {
         switch action {
+        case .pause(let request, _) where request.isAlertsOnly: break
         case .pause, .window, .follow: note(end: fleet.updatePause(of: node, at: now))
         case .resume: return fleet.resume(node, at: now)
         case .release(let shards) where shards.contains(key.firstByte): return false
@@ -100,8 +101,9 @@ struct BulkChange: Sendable {
             !fleet.detector.knows(NodeKey(of: node))
         else { return false }
         switch action {
+        case .pause(let request, _) where request.isAlertsOnly: break
         case .follow where fleet.pauses.pause(of: node, labels: dropped.labels, at: now) == nil:
-            return fleet.resume(node, dropped: dropped, at: now)
+            fleet.reportEndOfPause(of: node, dropped: dropped)
         case .window, .follow:
             // The plan does not know the pauses that an earlier version gave such nodes.
             let planned = fleet.pauses.pause(of: node, labels: dropped.labels, at: now)?.until ?? now

@@ -46,7 +46,10 @@ extension DetectorRequest {
                     ?? "remove the tuned policy of level \(tuning.level) for \(tuning.scope)", tuning.scope
             )
         case .pause(let pause):
-            ("pause \(pause.target) for \(pause.duration.nanoseconds.seconds.formattedDuration)", pause.target.scope)
+            (
+                "pause \(pause.isAlertsOnly ? "the alerts of " : "")\(pause.target) "
+                    + "for \(pause.duration.nanoseconds.seconds.formattedDuration)", pause.target.scope
+            )
         case .resume(let target): ("resume \(target)", target.scope)
         case .forget(let target): ("forget \(target)", target.scope)
         case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)

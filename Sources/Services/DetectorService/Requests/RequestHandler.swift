@@ -189,7 +189,8 @@ struct RequestHandler {
             heartbeats: Dictionary(uniqueKeysWithValues: HeartbeatOutcome.ofReceived.map { ($0.name, counts[$0]) }),
             malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
-            policies: fleet.detector.policies, gossip: gossip, maintenance: fleet.pauses.windows)
+            policies: fleet.detector.policies, gossip: gossip, maintenance: fleet.pauses.windows,
+            alertPauses: fleet.pauses.alertPauses(at: links.now))
     }
 
     // MARK: Changes
@@ -217,7 +218,7 @@ struct RequestHandler {
         case .node(let identity):
             _ = try fleet.status(of: identity, at: now)
             try fleet.pauses.add(request, until: until, at: now)
-            let end = fleet.updatePause(of: identity, at: now) ?? until
+            let end = request.isAlertsOnly ? until : fleet.updatePause(of: identity, at: now) ?? until
             return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: end)), to: sink)
         case .all(let selection):
             longRequests.append(BulkChange(action: .pause(request, until: until), selection: selection, sink: sink))

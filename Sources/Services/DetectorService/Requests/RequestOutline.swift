@@ -56,7 +56,7 @@ extension RequestOutline: Decodable {
 
     private static func isChange(_ action: ControlFrame.Action, with names: [String]) -> Bool {
         switch action {
-        case .pause, .resume, .forget, .record: true
+        case .pause, .pauseAlerts, .resume, .forget, .record: true
         case .tune: ["level", "policy", "unset"].contains { names.contains($0) }
         case .status, .nodes, .events, .snapshot, .explain, .whatIf, .history, .overview, .groups, .incidents,
             .availability, .backup, .wait, .suggest, .members:

@@ -61,8 +61,9 @@ struct UnwatchedNodeRequest {
             fleet.forget(unwatched: node, labels: dropped.labels, at: now)
             return .answer(ForgetAnswer(node: node.description), to: sink)
         case .pause(let request):
-            try fleet.pauses.add(request, until: now + request.duration, at: now)
-            let end = fleet.updatePause(of: node, dropped: dropped, at: now) ?? now
+            let until = now + request.duration
+            try fleet.pauses.add(request, until: until, at: now)
+            let end = request.isAlertsOnly ? until : fleet.updatePause(of: node, dropped: dropped, at: now) ?? now
             return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: end)), to: sink)
         case .resume:
             let wasPaused = fleet.resume(node, dropped: dropped, at: now)

@@ -93,9 +93,9 @@ extension WatchedFleet {
                 }))
         node.job = status.job?.rule
         node.runs = status.job.map { JobAnswer.Summary($0) }
-        node.pause = status.pause.map {
-            NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
-        }
+        node.pause = NodesAnswer.Pause(status.pause, at: now)
+        let alertPause = status.identity.flatMap { pauses.alertPause(of: $0, labels: node.labels, at: now) }
+        node.alertPause = NodesAnswer.Pause(alertPause, at: now)
         status.identity.flatMap { sharing?.nodes[$0] }?.overrule(&node, levels: detector.levels.map(\.name))
         return node
     }
@@ -110,6 +110,13 @@ extension WatchedFleet {
         var answer = PoliciesAnswer(levels: levelStatuses(status, at: now), overrides: overrides, node: identity)
         if status.levels[0].effectivePolicy.origin.source == .job { answer.job = status.job?.rule }
         return answer
+    }
+}
+
+extension NodesAnswer.Pause {
+    init?(_ pause: PhiAccrual.Pause?, at now: Instant) {
+        guard let pause else { return nil }
+        self.init(secondsLeft: (pause.until - now).nanoseconds.seconds, reason: pause.reason)
     }
 }
 

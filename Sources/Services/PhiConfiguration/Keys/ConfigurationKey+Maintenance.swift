@@ -14,7 +14,8 @@ extension ConfigurationKey {
         meaning: """
             Maintenance windows: regular times at which nodes are paused. Each has `cron` (minute, hour, day, month, \
             and weekday at which it begins), `for` (its duration), the nodes by `group`, `node`, \
-            or `label` (see [Selecting nodes](#selecting-nodes)), and optionally `timezone`, such as `Europe/Berlin` (default: that of the machine).
+            or `label` (see [Selecting nodes](#selecting-nodes)), and optionally `timezone`, such as `Europe/Berlin` (default: that of the machine). \
+            With `alerts_only: true`, the nodes are suspected as usual, and only their alerts wait.
             """, default: "none")
 }
 
@@ -34,11 +35,12 @@ extension ConfigurationBuilder {
         var nodes = NodeSelection()
         var lists: [String: [String]] = [:]
         var (schedule, duration, timeZone): (CronSchedule?, Duration?, WindowZone?) = (nil, nil, nil)
+        var isAlertsOnly = false
         let before = problems.count
         entries(
             of: item, "each item of maintenance",
             expected: "a mapping with the keys cron, for, and group, node, or label",
-            keys: ["group", "node", "label", "cron", "for", "timezone"]
+            keys: ["group", "node", "label", "cron", "for", "timezone", "alerts_only"]
         ) { builder, key, value in
             let selects = ["group", "node", "label"].contains(key)
             let items = value.items.flatMap { selects && key != "label" && !$0.isEmpty ? $0 : nil } ?? [value]
@@ -53,6 +55,11 @@ extension ConfigurationBuilder {
                     try nodes.requireLimit()
                 case "cron": schedule = try CronSchedule(parsing: text)
                 case "for": duration = try Duration(parsing: text)
+                case "alerts_only":
+                    guard let flag = text.asFlag else {
+                        return builder.report(value, "maintenance.alerts_only", expected: "true or false")
+                    }
+                    isAlertsOnly = flag
                 default: timeZone = try WindowZone(named: text)
                 }
             } catch let error as ControlError { builder.report(value.location, error.message) } catch {
@@ -68,7 +75,8 @@ extension ConfigurationBuilder {
             report(item.location, "invalid duration of a maintenance window: it must be above 0 and at most 366d")
             return nil
         }
-        return MaintenanceWindow(nodes: nodes, schedule: schedule, duration: duration, timeZone: timeZone)
+        return MaintenanceWindow(
+            nodes: nodes, schedule: schedule, duration: duration, timeZone: timeZone, isAlertsOnly: isAlertsOnly)
     }
 }
 
@@ -82,6 +90,7 @@ extension ConfigurationText {
                     ("group", nodes.groups.text), ("node", nodes.names.text),
                     ("label", nodes.labels.first?.description), ("cron", window.schedule.description),
                     ("for", window.duration.notation), ("timezone", window.timeZone?.name),
+                    ("alerts_only", window.isAlertsOnly ? "true" : nil),
                 ]
                 return values.compactMap { key, value in value.map { (key, $0) } }
             })

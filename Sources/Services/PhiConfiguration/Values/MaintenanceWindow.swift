@@ -8,9 +8,15 @@ package struct MaintenanceWindow: Hashable, Sendable {
     package let duration: Duration
     /// The zone of the schedule; nil for that of the machine.
     package let timeZone: WindowZone?
+    /// Whether the nodes are suspected as usual, and only their alerts wait.
+    package let isAlertsOnly: Bool
 
-    package init(nodes: NodeSelection, schedule: CronSchedule, duration: Duration, timeZone: WindowZone? = nil) {
+    package init(
+        nodes: NodeSelection, schedule: CronSchedule, duration: Duration, timeZone: WindowZone? = nil,
+        isAlertsOnly: Bool = false
+    ) {
         (self.nodes, self.schedule, self.duration, self.timeZone) = (nodes, schedule, duration, timeZone)
+        self.isAlertsOnly = isAlertsOnly
     }
 
     private var zone: CivilZone { timeZone?.zone ?? .local }

@@ -58,6 +58,9 @@ private final class PauseHistory {
         ("* * * * *", 60, 40), ("*/3 * * * *", 180, 180),
     ]
 
+    /// It begins again before it has ended.
+    private static let scheduleOfAlerts = (cron: "*/2 * * * *", period: 120.0, length: 130.0)
+
     private let folder: Folder
     private let settings = Settings()
     private let world: VirtualStage
@@ -67,6 +70,10 @@ private final class PauseHistory {
     private let start: Instant
     private var random: SplitMix64
     private var judge = PauseJudge()
+    /// Pauses of alerts follow the same rules, and neither kind of pause may disturb the other.
+    private var judgeOfAlerts = PauseJudge()
+    private var randomOfAlerts: SplitMix64
+    private var windowOfAlerts: PauseJudge.Target?
     private var window: PauseJudge.Target?
     private var windowCount = 0
     private var newest: [String: Heartbeat] = [:]
@@ -80,6 +87,7 @@ private final class PauseHistory {
 
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
+        randomOfAlerts = SplitMix64(seed: seed + 1000)
         folder = try Folder()
         settings.configuration.expected = [try Self.identity(Self.expected)]
         world = try VirtualStage { [settings, path = folder.path] configuration in
@@ -93,6 +101,7 @@ private final class PauseHistory {
         let hour = Int64.hours(1)
         start = world.clock.now + .nanoseconds(hour - world.clocks.wall() % hour)
         judge.racks[Self.expected] = ""
+        judgeOfAlerts.racks = judge.racks
         // Steps are at half seconds, so that none coincides with the end of a pause.
         try wait(for: start + .milliseconds(500) - world.clock.now)
     }
@@ -113,11 +122,14 @@ private final class PauseHistory {
             try ask(
                 .pause(PauseRequest(Self.nodes(target), for: .seconds(seconds), endsWhenHeard: endsWhenHeard)), as: step
             )
+            try pauseAlerts(of: [target, .node(node), .group("db"), .rack("7")])
         case .resume:
             judge.resume(target)
+            judgeOfAlerts.resume(target)
             try ask(.resume(Self.nodes(target)), as: step)
         case .forget:
             judge.forget(target)
+            judgeOfAlerts.forget(target)
             try ask(.forget(Self.nodes(target)), as: step)
         case .tune:
             let edit = try PolicyEdit(parsing: pick(["after=4s", "after=9s"]))
@@ -141,9 +153,27 @@ private final class PauseHistory {
             if let window { judge.noteWindow(of: window, until: begin + schedule.length) }
         }
         let answer: NodesAnswer = try client.request(.nodes(from: 0, limit: 100), within: testTimeout)
+        try compare(answer.nodes, with: judge) { $0.pause?.secondsLeft }
+
+        judgeOfAlerts.racks = judge.racks
+        if let windowOfAlerts {
+            let begin = (now / Self.scheduleOfAlerts.period).rounded(.down) * Self.scheduleOfAlerts.period
+            judgeOfAlerts.noteWindow(of: windowOfAlerts, until: begin + Self.scheduleOfAlerts.length)
+        }
+        try compare(answer.nodes, with: judgeOfAlerts) { $0.alertPause?.secondsLeft }
+        let listed = try client.status(within: testTimeout).alertPauses ?? []
+        try compare(answer.nodes, with: judgeOfAlerts) { node in
+            let identity = try NodeIdentity(group: node.group ?? "", name: node.node ?? "")
+            return listed.filter { $0.covers(identity, labels: node.labels) }.map(\.secondsLeft).max()
+        }
+    }
+
+    private func compare(
+        _ nodes: [NodesAnswer.Node], with judge: PauseJudge, secondsLeft: (NodesAnswer.Node) throws -> Double?
+    ) throws {
         var found: [String: Int] = [:]
-        for node in answer.nodes {
-            found["\(node.group ?? "")/\(node.node ?? "")"] = Int(((node.pause?.secondsLeft ?? 0) * 1000).rounded())
+        for node in nodes {
+            found["\(node.group ?? "")/\(node.node ?? "")"] = Int(((try secondsLeft(node) ?? 0) * 1000).rounded())
         }
         var expected: [String: Int] = [:]
         for node in judge.racks.keys {
@@ -162,6 +192,15 @@ private final class PauseHistory {
         } catch let error as ControlError {
             try #require(error.code == .noMatch || error.code == .unknownNode, "\(error)")
         }
+    }
+
+    private func pauseAlerts(of targets: [PauseJudge.Target]) throws {
+        guard randomOfAlerts.chance(0.6), let target = targets.randomElement(using: &randomOfAlerts),
+            let seconds = [3.25, 70.25, 1000.25].randomElement(using: &randomOfAlerts)
+        else { return }
+        log.append("    and the alerts of \(target) for \(seconds) s")
+        judgeOfAlerts.pause(target, until: now + seconds, endsWhenHeard: false)
+        try ask(.pause(PauseRequest(Self.nodes(target), for: .seconds(seconds), isAlertsOnly: true)), as: .pause)
     }
 
     /// The service sleeps through most of the time, which moves no pause, and makes the test quick.
@@ -197,6 +236,14 @@ private final class PauseHistory {
                 MaintenanceWindow(
                     nodes: nodes, schedule: try CronSchedule(parsing: $0.cron), duration: .seconds($0.length))
             }
+        }
+        windowOfAlerts = randomOfAlerts.chance(0.5) ? target ?? .group("web") : nil
+        if case .all(let nodes)? = try windowOfAlerts.map(Self.nodes) {
+            let schedule = try CronSchedule(parsing: Self.scheduleOfAlerts.cron)
+            let length = Duration.seconds(Self.scheduleOfAlerts.length)
+            log.append("    and a window of alerts for \(nodes)")
+            settings.configuration.maintenance.append(
+                MaintenanceWindow(nodes: nodes, schedule: schedule, duration: length, isAlertsOnly: true))
         }
         world.stage.service.reload(settings.configuration.changes(from: old))
     }

@@ -1,0 +1,101 @@
+"""A pause of alerts spares people, and hides no death from subscribers."""
+import json
+import signal
+from datetime import datetime, timezone
+
+import pytest
+from etcd import Etcd
+from harness import Detector, Service, free_port, until
+
+SETTINGS = """
+levels: {suspect: timeout=3s}
+incidents: {after: 1s}
+notify: [{exec: 'cat >> %s'}]
+"""
+WINDOW = "maintenance: [{group: shop, cron: '* * * * *', for: 1m, alerts_only: true}]\n"
+
+
+def start_node(run, name, watchers):
+    group, node = name.split("/")
+    targets = [f"--to={watcher.endpoints['heartbeats']}" for watcher in watchers]
+    program = run.start(run.phi, "beat", "--group", group, "--node", node, "--every=300ms", *targets)
+    for watcher in watchers:
+        until(f"{name} to be trusted", lambda watcher=watcher: node in watcher.phi("status", "--state=trusted"), watcher.program)
+    return program
+
+
+def paged(run, file):
+    """By node, the incident of its first page."""
+    path = run.folder / file
+    lines = path.read_text().splitlines(keepends=True) if path.exists() else []
+    incidents = [json.loads(line)["data"] for line in lines if line.endswith("\n")]
+    return {node: incident for incident in reversed(incidents) for node in incident["nodes"]}
+
+
+def silenced(watcher):
+    incidents = json.loads(watcher.phi("status", "--json"))["incidents"]
+    return [node for incident in incidents if incident["silenced"] for node in incident["nodes"]]
+
+
+def await_page_of_other_node(run, name, watchers, files):
+    """A page that comes after the one that must not come."""
+    start_node(run, name, watchers).kill()
+    for file in files:
+        until(f"the page of {name} in {file}", lambda file=file: name in paged(run, file), watchers[0].program)
+        assert "shop/backend" not in paged(run, file)
+
+
+@pytest.mark.parametrize("kind", ["request", "window"])
+def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run, kind):
+    (run.folder / "phi.yaml").write_text(SETTINGS % "alerts" + (WINDOW if kind == "window" else ""))
+    (run.folder / "watch.yaml").write_text(SETTINGS.replace("1s", "5s") % "remote")
+    watcher = Detector(run, "--config=phi.yaml", "--state=state")
+    backend = start_node(run, "shop/backend", [watcher])
+    if kind == "request":
+        assert "Subscribers still learn" in watcher.phi("pause", "--group=shop", "--for=1h", "--alerts-only", statuses=(0,))
+    sockets = ["--from", watcher.at["events"], "--control", watcher.at["control"]]
+    members = run.start(run.phi, "watch", "--members", "--json", *sockets)
+    members.line('"live"')
+    remote = Service(run, run.phi, "watch", "--notify=watch.yaml", "--state=remote-state", *sockets)
+    files = ["alerts", "remote"]
+
+    backend.kill()
+    members.line('"lost"')
+    until("a silenced incident", lambda: silenced(watcher) == ["shop/backend"], watcher.program)
+    lost = datetime.now(timezone.utc)
+    assert "alerts of group shop are paused until" in watcher.phi("status", statuses=(1,))
+    assert "alerts only" in watcher.phi("pause", "--list")
+    assert "Its alerts are paused" in watcher.phi("explain", "shop/backend")
+    await_page_of_other_node(run, "db/first", [watcher], files)
+
+    for service in (watcher, remote):
+        service.program.stop()
+        service.start()
+    await_page_of_other_node(run, "cache/second", [watcher], files)
+
+    if kind == "window":
+        (run.folder / "phi.yaml").write_text(SETTINGS % "alerts")
+        watcher.program.send_signal(signal.SIGHUP)
+        watcher.program.line("maintenance now lists")
+    watcher.phi("resume", "--group=shop", statuses=(0,))
+    for file in files:
+        incident = until(f"the page in {file}", lambda file=file: paged(run, file).get("shop/backend"), watcher.program)
+        assert datetime.fromisoformat(incident["began"]) < lost
+
+
+def test_a_pause_at_one_detector_of_a_cluster_holds_at_all_of_them(run):
+    etcd = Etcd(run, 1)
+    (run.folder / "phi.yaml").write_text(SETTINGS % "alerts")
+    watchers = [
+        Detector(run, "--config=phi.yaml", "--cluster=shop", etcd.option, f"--name={name}", f"--state={name}", name=name,
+                 endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+        for name in ("d1", "d2", "d3")]
+    backend = start_node(run, "shop/backend", watchers)
+    watchers[1].phi("pause", "shop/backend", "--for=1h", "--alerts-only", statuses=(0,))
+    backend.kill()
+    for watcher in watchers:
+        until("a silenced incident", lambda watcher=watcher: silenced(watcher) == ["shop/backend"], watcher.program)
+        assert "backend" in watcher.phi("status", "--state=suspected")
+    await_page_of_other_node(run, "db/first", watchers, ["alerts"])
+    watchers[2].phi("resume", "shop/backend", statuses=(0,))
+    until("the page", lambda: "shop/backend" in paged(run, "alerts"), watchers[0].program)
