@@ -82,6 +82,7 @@ final class ProbeWorld {
         restarts.append((kind, start.nanoseconds...now))
         if prober == nil { try startProber() }
         repeatForNewSubscriber()
+        advanceDetector()
     }
 
     /// A reload removes the target, and another one adds it again after this time.
@@ -104,11 +105,14 @@ final class ProbeWorld {
             prober?.expire(at: now)
             while prober?.beginNext(at: now) == true {}
             perform()
-            guard isDetectorRunning else { continue }
-            service.advance(to: instant)
-            verdicts += service.dequeueVerdicts().map { (now, $0) }
-            changes += service.dequeueChanges().map { (now, $0) }
+            if isDetectorRunning { advanceDetector() }
         }
+    }
+
+    private func advanceDetector() {
+        service.advance(to: instant)
+        verdicts += service.dequeueVerdicts().map { (now, $0) }
+        changes += service.dequeueChanges().map { (now, $0) }
     }
 
     private func answer(_ index: Int) {
