@@ -22,8 +22,8 @@ def numbers(text):
 
 
 class Site:
-    def __init__(self, bed, monkeypatch, timeout="1h", **settings):
-        settings |= {"levels": {"suspect": f"timeout={timeout}"}, "hold": "off", "incidents": {"after": "0s"}}
+    def __init__(self, bed, monkeypatch, **settings):
+        settings |= {"levels": {"suspect": "timeout=1h"}, "hold": "off", "incidents": {"after": "0s"}}
         (bed.folder / "phi.yaml").write_text(json.dumps(settings))
         self.bed = bed
         self.detector = bed.detector("--config=phi.yaml")
@@ -84,15 +84,20 @@ def test_a_list_and_a_repeated_option_undo_each_other_and_show_a_typo(bed, monke
     assert site.phi("pause --group=web,dbb --for=1h").returncode == 1
 
 
-def test_incidents_and_receivers_select_alike(bed, monkeypatch):
+@pytest.mark.parametrize("dead", ["13", "24"])  # three dead nodes would share one incident
+def test_incidents_and_receivers_select_alike(bed, monkeypatch, dead):
+    def dead_among(selected):
+        return "".join(number for number in selected if number in dead)
+
     filters = {"123": {"group": "web, db"}, "124": {"group": ["w*", "test"]}, "34": {"group": "!web"}, "13": {"labels": {"zone": "eu-*"}},
                "23": {"node": ["web/*", "n3", "!n1"]}}
-    site = Site(bed, monkeypatch, "1s", notify=[{"exec": f"cat >> {name}", "name": f"r{name}", **keys} for name, keys in filters.items()])
-    until("four incidents", lambda: len(site.client.incidents()["open"]) == 4)
+    site = Site(bed, monkeypatch, notify=[{"exec": f"cat >> {name}", "name": f"r{name}", **keys} for name, keys in filters.items()])
+    site.phi(f"tune timeout=10ms n{dead[0]} n{dead[1]}")
+    until("two incidents", lambda: len(site.client.incidents()["open"]) == 2)
     for form, selected in FORMS.items():
-        assert numbers(site.phi(f"incidents {form}").stdout) == selected, form
+        assert numbers(site.phi(f"incidents {form}").stdout) == dead_among(selected), form
     for file in (bed.folder / name for name in filters):
-        until(f"the alerts for {file.name}", lambda file=file: file.exists() and numbers(file.read_text()) == file.name)
+        until(f"the alerts for {file.name}", lambda file=file: numbers(file.read_text() if file.exists() else "") == dead_among(file.name))
 
 
 def test_a_window_takes_lists_and_a_dead_filter_gets_a_warning(bed, monkeypatch):

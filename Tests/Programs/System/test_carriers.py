@@ -183,7 +183,7 @@ def test_a_relay_stays_silent_across_a_restart_of_its_detector_until_a_job_is_he
     until("the second relay", lambda: "other/node" in watcher.phi("status", "--state=trusted"), watcher.program)
     relay.start()
     assert run.start(*beat(run, "jobs/backup", "--once", "--every=1h", "--to", endpoint)).wait() == 0
-    await_message(run, "opened", "3 nodes did not come back")
+    await_message(run, "opened", "3 of 5 nodes are down")
     await_message(run, "closed", "relay or prober")
     assert len(messages(run, "opened")) == 2
 
