@@ -33,7 +33,7 @@ struct Promises {
         let node = absence.node
         let statedWait = configuration.statedWait(of: node)
         let wait = statedWait ?? Promise.usualWait
-        let lasted = max(suspicion.at + wait, nextChance(ofJob: absence) ?? 0)
+        let lasted = max(suspicion.at + wait, nextChance(ofJob: absence, in: episode) ?? 0)
         let usual = Window(at: lasted).notBefore(chanceAfterRepair(absence, suspicion, dueAt: lasted))
         let carriedSilence = carriedSilence(before: absence)
         let endOfMinute = endOfMinute(of: absence, carrying: carriedSilence)
@@ -51,11 +51,16 @@ struct Promises {
 
     // MARK: The next chance
 
-    /// A job that has failed in a pause gets its next run first. Another failure ends that wait.
-    private func nextChance(ofJob absence: Absence) -> Double? {
-        guard absence.node.role == .job, absence.pause != nil, let failure = absence.reports.first else { return nil }
+    /// A job that has failed in a pause gets its next run first. Another failure ends that wait. So does a restart of the observer
+    /// after the pause, because the observer then no longer knows of that pause.
+    private func nextChance(ofJob absence: Absence, in episode: Story.Episode) -> Double? {
+        guard absence.node.role == .job, let pause = absence.pause, let failure = absence.reports.first else {
+            return nil
+        }
         let deadline = failure + absence.node.interval + WorldNode.graceOfJobs
-        return absence.reports.dropFirst().first ?? deadline + Promise.usualWait
+        let chance = absence.reports.dropFirst().first ?? deadline + Promise.usualWait
+        guard let restart = episode.restart, restart > pause.upperBound, restart < absence.end else { return chance }
+        return min(chance, restart)
     }
 
     /// A node that has no alert when its domain is repaired gets its timeout again. Only an incident proves that Phi saw the repair.
