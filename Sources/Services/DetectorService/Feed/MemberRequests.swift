@@ -47,8 +47,10 @@ struct MemberRequests {
         // A single beacon may meet a pause of a tenth of a second.
         if beacon.listening == .recovering, self.beacon?.listening == .recovering { isRecovering = true }
         if beacon.listening == .yes { isRecovering = false }
+        // The first beacon comes at the start, so no second has passed before it.
+        let isFirst = self.beacon == nil
         self.beacon = beacon
-        if canJudge { listeningSeconds += 1 }
+        if canJudge, !isFirst { listeningSeconds += 1 }
         for request in exchange(&waiting, with: []) { _ = answer(request, from: log, mayWait: false) }
     }
 

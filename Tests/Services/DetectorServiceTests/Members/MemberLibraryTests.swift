@@ -2,6 +2,7 @@ import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
 import PhiClientLifecycle
+import PhiHeartbeatProtocol
 import PhiRoles
 import PhiTestSupport
 import Testing
@@ -63,6 +64,19 @@ import Testing
         #expect(refusal(level: "suspect", group: "db") == .forbidden)
         #expect(refusal(level: "evict", group: "web") == .forbidden)
         #expect(refusal(level: "-", group: nil) == .unknownLevel)
+    }
+
+    @Test func `claims no more time of listening than has passed`() throws {
+        let start = Instant.seconds(1000)
+        let service = ServedFleet(epoch: 1, capacity: 10, at: start)
+        for second in 0...2 {
+            service.advance(to: start + .seconds(second))
+            let inbox = Inbox()
+            try service.ask(MembersQuery(), into: inbox)
+            let json = try #require(inbox.reply.withLock { $0 })
+            let header = try WireJSON.decode(ControlReply<MembersPage.Header>.self, from: json).ok
+            #expect(header?.listeningSeconds == Double(second))
+        }
     }
 }
 
