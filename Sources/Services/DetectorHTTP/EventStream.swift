@@ -24,6 +24,8 @@ struct StreamOptions: Sendable {
     let tail: UInt64?
     /// Whether it wants the changes of members, instead of events.
     let wantsMembers: Bool
+    /// Whether it keeps its members from one connection to the next.
+    let keepsMembers: Bool
     let views: [Broadcasts.Source]
     /// All of the detector, the least certain first.
     let levels: [String]
@@ -44,6 +46,7 @@ struct StreamOptions: Sendable {
         let followed = try query.text("follow").map { [Broadcasts.Source.node(try NodeIdentity(writtenAs: $0))] } ?? []
         let view = try query.text("view").map { try ViewName($0, as: "view") }
         wantsMembers = view == .members
+        keepsMembers = try view == .members ? query.flag("keep") : false
         let hasOverview = view == .overview || view == .fleet
         views = (hasOverview ? [.overview(hasCells: view == .fleet)] : []) + followed
         if wantsMembers { try Self.checkForMembers(parameters) }
@@ -54,7 +57,7 @@ struct StreamOptions: Sendable {
     private static func checkForMembers(_ parameters: Parameters) throws {
         var query = parameters
         _ = try query.text("level")
-        for name in ["view", "group", "node", "label"] { _ = query.all(name) }
+        for name in ["view", "group", "node", "label", "keep"] { _ = query.all(name) }
         try query.finish()
     }
 

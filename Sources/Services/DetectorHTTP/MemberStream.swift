@@ -7,7 +7,7 @@ import PhiRoles
 import Synchronization
 
 /// The messages of one listener of `/api/v1/events?view=members`. The server runs the libraries' `Membership` for it, so the listener
-/// needs no rules of its own. The stream ends when the listener is gone, or its rights have changed.
+/// needs rules of its own only between two connections. The stream ends when the listener is gone, or its rights have changed.
 struct MemberStream: Sendable {
     /// The number of entries in the tables of all listeners.
     final class Usage: Sendable {
@@ -21,7 +21,9 @@ struct MemberStream: Sendable {
     private let address: String?
     private let rights: Rights?
     private let presentSender: @Sendable () throws -> AccessRules.Holder?
-    private var unsent: [MemberChange] = []
+    /// Whether the listener keeps its members from one connection to the next.
+    private let keepsMembers: Bool
+    private var unsent: [MemberLine] = []
     private var hasMore = false
 
     /// A member takes two entries.
@@ -31,10 +33,11 @@ struct MemberStream: Sendable {
 
     /// Reads the first page, so that a refusal can still be the status of the response.
     init(
-        _ filter: EventFilter, of detector: ServedDetector, sharing usage: Usage, at address: String?,
+        _ options: StreamOptions, of detector: ServedDetector, sharing usage: Usage, at address: String?,
         sender: @escaping @Sendable () throws -> AccessRules.Holder?
     ) async throws {
-        membership = Membership(of: filter.nodes, level: filter.levels.first)
+        membership = Membership(of: options.filter.nodes, level: options.filter.levels.first)
+        keepsMembers = options.keepsMembers
         self.usage = usage
         self.detector = detector
         self.address = address
@@ -50,8 +53,8 @@ struct MemberStream: Sendable {
             try await Task.sleep(for: hasMore ? Self.period / 10 : Self.period)
             try await readPage()
         }
-        try await send(
-            messages(of: [.stale("The detector follows too many members for its HTTP listeners: select a group.")]))
+        let reason = "The detector follows too many members for its HTTP listeners: select a group."
+        try await send(messages(of: lines(for: [.stale(reason)])))
     }
 
     /// Returns false if the tables have grown, and there is no room for that.
@@ -71,20 +74,28 @@ struct MemberStream: Sendable {
         case .success(let answer):
             let page = try MembersPage(answer: answer)
             hasMore = page.header.more
-            unsent = membership.apply(page)
+            let changes = membership.apply(page)
+            unsent =
+                keepsMembers ? KeptMemberLines.lines(for: changes, after: page, in: membership) : lines(for: changes)
         case .failure(let error):
             guard error.code == .busy || error.code == .refused else { throw error }
-            unsent = membership.noteSilence(error.message)
+            let changes = membership.noteSilence(error.message)
+            unsent = lines(for: changes)
         case nil:
-            unsent = membership.noteSilence("The detector is stalled, and suspects no node at present.")
+            let changes = membership.noteSilence("The detector is stalled, and suspects no node at present.")
+            unsent = lines(for: changes)
         }
     }
 
-    /// Without a change, a comment shows that the connection still works.
-    private func messages(of changes: [MemberChange]) throws -> ByteBuffer {
-        guard !changes.isEmpty else { return ByteBuffer(staticString: ":\n\n") }
+    private func lines(for changes: [MemberChange]) -> [MemberLine] {
+        changes.map { MemberLine($0, after: membership.lastHeader) }
+    }
+
+    /// Without a line, a comment shows that the connection still works.
+    private func messages(of lines: [MemberLine]) throws -> ByteBuffer {
+        guard !lines.isEmpty else { return ByteBuffer(staticString: ":\n\n") }
         var messages = ByteBuffer()
-        for change in changes { messages.write(event: nil, json: try WireJSON.encode(MemberLine(change))) }
+        for line in lines { messages.write(event: nil, json: try WireJSON.encode(line)) }
         return messages
     }
 }

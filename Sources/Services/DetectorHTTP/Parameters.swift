@@ -79,6 +79,11 @@ struct Parameters {
         try value(name, Value.isSigned ? "a whole number" : "a whole number of at least 0") { Value($0) }
     }
 
+    /// False if the parameter is absent.
+    mutating func flag(_ name: String) throws(ControlError) -> Bool {
+        try value(name, "true or false") { Bool($0) } ?? false
+    }
+
     mutating func time(_ name: String) throws(ControlError) -> Timestamp? {
         // The plus of an offset that is not escaped arrives as a space.
         try value(name, "a time from 1678 to 2261, such as 2026-01-31T23:59:59Z") {

@@ -148,7 +148,7 @@ struct Routes: Sendable {
         }
         if options.wantsMembers {
             let stream = try await MemberStream(
-                options.filter, of: detector, sharing: memberUsage, at: address, sender: sender)
+                options, of: detector, sharing: memberUsage, at: address, sender: sender)
             return ResponseBody { writer in
                 var stream = stream
                 try await stream.run { try await writer.write($0) }

@@ -9,7 +9,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "tools/lib"))
 from harness import Workspace, plain_environment
-from programs import need
+from programs import ROOT, check, need
 
 CLONE_NEWNET = 0x40000000
 
@@ -24,6 +24,23 @@ def run(tmp_path):
     yield workspace
     # pytest passes no exception to a fixture, and shows what it prints only after a failure.
     workspace.__exit__(Exception, Exception(), None)
+
+
+@pytest.fixture(scope="module")
+def example(tmp_path_factory):
+    """Returns the command of an example, which it compiles if the language needs that."""
+    folder = tmp_path_factory.mktemp("examples")
+
+    def command(language, name):
+        source = ROOT / "examples" / language
+        if language == "nodejs":
+            return [need("node"), source / f"{name}.mjs"]
+        if language == "java":
+            need("javac")
+            return [need("java"), source / f"{name.title()}.java"]
+        check("go", "build", "-o", folder / name, source / f"{name}.go", env={"GOCACHE": str(folder / "cache"), "HOME": str(folder), "CGO_ENABLED": "0"})
+        return [folder / name]
+    return command
 
 
 @pytest.fixture

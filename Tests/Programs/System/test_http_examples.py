@@ -4,7 +4,7 @@ import socket
 
 import pytest
 from harness import free_port, until
-from programs import ROOT, InvitingDetector, answer, check, need
+from programs import InvitingDetector, answer, check, need
 
 LANGUAGES = ["nodejs", "go", "java"]
 NGINX = """
@@ -31,23 +31,6 @@ http {
     }
 }
 """
-
-
-@pytest.fixture(scope="module")
-def example(tmp_path_factory):
-    """Returns the command of an example, which it compiles if the language needs that."""
-    folder = tmp_path_factory.mktemp("examples")
-
-    def command(language, name):
-        source = ROOT / "examples" / language
-        if language == "nodejs":
-            return [need("node"), source / f"{name}.mjs"]
-        if language == "java":
-            need("javac")
-            return [need("java"), source / f"{name.title()}.java"]
-        check("go", "build", "-o", folder / name, source / f"{name}.go", env={"GOCACHE": str(folder / "cache"), "HOME": str(folder), "CGO_ENABLED": "0"})
-        return [folder / name]
-    return command
 
 
 def with_token(detector, *purpose):

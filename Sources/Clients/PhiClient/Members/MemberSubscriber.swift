@@ -27,6 +27,9 @@ package struct MemberSubscriber: ~Copyable {
     /// Whether any detector has answered so far.
     package var hasAnswer: Bool { membership.query.epoch != nil }
 
+    /// The header of the answer from which the last changes follow.
+    package var lastHeader: MembersPage.Header { membership.lastHeader }
+
     /// Returns after one request, possibly without a change.
     /// - Throws: `ControlError` if all detectors refuse the request for good.
     package mutating func next() throws -> [MemberChange] {

@@ -32,7 +32,7 @@ package struct Membership: Sendable {
 
     /// What to ask the detector next.
     package private(set) var query: MembersQuery
-    private let selection: NodeSelection
+    let selection: NodeSelection
     private var reports: [NodeIdentity: Report] = [:]
     private var members: [NodeIdentity: Entry] = [:]
     /// Suspected members whose lives the detector counts differently. They keep their numbers if they join again.
@@ -45,7 +45,8 @@ package struct Membership: Sendable {
     private var clock = 0.0
     /// Awaited members make the view stale until then. Those that remain send so seldom that the wait is like their usual timeout.
     private var endOfDoubt = 0.0
-    private var lastHeader = MembersPage.Header()
+    /// The header of the last answer.
+    package private(set) var lastHeader = MembersPage.Header()
     /// The last `live` or `stale`.
     private var condition: MemberChange?
     private var isDetectorAway = false
@@ -58,6 +59,12 @@ package struct Membership: Sendable {
 
     /// The number of entries in all tables.
     package var size: Int { reports.count + members.count + renumbered.count + unconfirmed.count + awaited.count }
+
+    /// The member that is the node's present life; nil if the node is no member.
+    func member(of node: NodeIdentity) -> Member? { members[node]?.member }
+
+    /// For how many seconds to wait for the node after the detector has lost its state. A node that is no member gets the minimum.
+    func timeToReturn(of node: NodeIdentity) -> Double { members[node]?.timeToReturn ?? Self.minTimeToReturn }
 
     /// No detector has answered. Only the first reason in a row is reported.
     package mutating func noteSilence(_ reason: String) -> [MemberChange] {

@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
+import PhiHeartbeatProtocol
 import PhiWatching
 
 /// `phi watch --members`: prints who joins and who is lost.
@@ -20,7 +21,9 @@ struct MemberWatch: Sendable {
             let deadline = MonotonicClock.now + timeout
             var subscriber = try MemberSubscriber(membership, at: detectors)
             while !stop.isSignalled {
-                for change in try subscriber.next() { try MemberLine(change).print(times: times) }
+                let changes = try subscriber.next()
+                let header = subscriber.lastHeader
+                for change in changes { try MemberLine(change, after: header).print(times: times) }
                 if !subscriber.hasAnswer, MonotonicClock.now >= deadline { throw NoMembers(timeout: timeout) }
             }
         }

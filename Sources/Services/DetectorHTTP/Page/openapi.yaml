@@ -160,7 +160,7 @@ paths:
     get:
       operationId: events
       summary: A snapshot, and then each event, as server-sent events
-      description: The filters are those of `phi watch`. docs/reference/http.md describes the types of messages.
+      description: The filters are those of `phi watch`. docs/reference/http.md describes the types of messages. With view=members, the data of each message is a MemberLine.
       parameters:
         - {name: Last-Event-ID, in: header, description: Continue after this event, schema: {type: string}, example: 1797802240716-22}
         - {name: level, in: query, schema: {$ref: "#/components/schemas/Texts"}}
@@ -172,6 +172,7 @@ paths:
         - {name: to, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
         - {name: tail, in: query, description: Begin this many events back instead of with a snapshot, schema: {type: integer, minimum: 0}}
         - {name: view, in: query, description: "Also send the overview, or that and a cell for each node; or send only the changes of members", schema: {enum: [overview, fleet, members]}}
+        - {name: keep, in: query, description: "With view=members: also send what you need to keep your members from one connection to the next", schema: {type: boolean, default: false}}
         - {name: scope, in: query, description: Whose verdicts a detector of a cluster sends, schema: {enum: [local, cluster], default: local}}
         - {name: follow, in: query, description: Also send this node with its charts, schema: {$ref: "#/components/schemas/NodeName"}}
       responses:
@@ -622,6 +623,24 @@ components:
               was_paused: {type: boolean}
               persisted: {type: boolean, description: Present and false while the state store does not work}
   schemas:
+    MemberLine:
+      type: object
+      required: [kind]
+      properties:
+        kind: {type: string, description: "joined, updated, lost, stale, or live. With keep=true, also beacon"}
+        member:
+          type: object
+          required: [group, node, life, incarnation, labels]
+          properties:
+            group: {type: string}
+            node: {type: string}
+            life: {type: integer}
+            incarnation: {type: integer}
+            labels: {type: object, additionalProperties: {type: string}}
+        reason: {type: string, description: "Why the member is lost, or the view is stale"}
+        listening_seconds: {type: number, description: "In live and beacon: for how long the detector has been able to hear nodes since its start"}
+        epoch: {type: integer, description: "With keep=true, in joined, updated, and beacon: the event log. A detector that has lost its state has another one"}
+        keep_seconds: {type: number, description: "With keep=true, in joined and updated: in another epoch, keep the member until listening_seconds reaches this value"}
     PolicyCosts:
       type: object
       required: [suspicions]

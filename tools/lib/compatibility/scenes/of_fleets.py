@@ -49,6 +49,8 @@ def members(stage: Stage) -> None:
         see_line(kind="lost", reason=reason)
     if stage.build.since("0.7.0"):
         streamed_members(stage, detector)
+    if stage.build.since("0.9.0"):
+        kept_members(stage, detector)
     detector.program.stop()
     see_line(kind="stale")
 
@@ -72,6 +74,15 @@ def streamed_members(stage: Stage, detector: StagedDetector) -> None:
         see_change("updated")
         node.send(LONG | GOODBYE, labels=b'{"app.tier":"back"}')
         see_change("lost")
+
+
+def kept_members(stage: Stage, detector: StagedDetector) -> None:
+    """What a listener needs to keep its members from one connection to the next."""
+    path = "/api/v1/events?view=members&keep=true&group=lab"
+    for kind in ("joined", "lost", "beacon"):
+        with detector.http(path) as response:
+            note_route(detector, f"GET {path}", response)
+            stage.see(f"server-sent members with keep, {kind}", next_message(response, kind))
 
 
 def selections(stage: Stage) -> None:
