@@ -1,3 +1,5 @@
+import PhiPlatform
+
 /// How one kind of socket notices a peer that has vanished without closing its connection, and how soon it tries again.
 ///
 /// Sockets that cross a network take their options from one of the values here. `docs/reference/protocol.md` lists those of a node.
@@ -42,6 +44,14 @@ package struct Liveness: Sendable {
     /// The longest attempt to connect, in milliseconds. Without a limit, the kernel waits ever longer between its own attempts. It
     /// leaves time for a round trip of two seconds.
     private static let connectTimeout: Int32 = 3000
+
+    /// Nil if its connections have no keepalive.
+    package var keepalive: KeepaliveSchedule? {
+        guard let probes else { return nil }
+        return KeepaliveSchedule(
+            idle: probes.idle, interval: probes.interval, count: probes.count,
+            userTimeout: unacknowledged.map { $0 / 1000 })
+    }
 
     var options: [(Socket.Option, Int32)] {
         var options: [(Socket.Option, Int32)] = []

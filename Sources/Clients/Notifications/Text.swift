@@ -79,9 +79,10 @@ struct Text: Hashable, Sendable {
         let lines = ordered.prefix(size.incidents).map { message in
             let incident = message.incident
             let cause = incident.cause.map { ". The alert was: \($0)" } ?? ""
+            let host = incident.host.map { ". \($0)" } ?? ""
             let since = incident.ended == nil ? "since" : "began"
             return
-                "\(message.word): \(clock.localized(incident.summary)) (\(since) \(clock.text(incident.began)))\(clock.localized(cause))"
+                "\(message.word): \(clock.localized(incident.summary)) (\(since) \(clock.text(incident.began)))\(clock.localized(cause))\(host)"
                 .escapingControls
                 .cut(toBytes: size.bytesPerLine)
         }
@@ -113,8 +114,9 @@ extension Incident {
             pauseLine(clock), nodeLine(naming: size.nodes), labelLine, timeLine(clock),
             cause.map { "The alert was: \(clock.localized($0))" },
         ]
-        let ofJobs = ended == nil ? size.lines(of: runs.map(clock.localized) + outputBlocks, beside: [summary]) : []
-        return ofJobs + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+        let ofHost = [host?.escapingControls.cut(toBytes: size.bytesPerLine)].compactMap(\.self)
+        let ofJobs = size.lines(of: runs.map(clock.localized) + outputBlocks, beside: [summary] + ofHost)
+        return (ended == nil ? ofHost + ofJobs : []) + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
     }
 
     /// The mark before each line keeps a job's words apart from Phi's.

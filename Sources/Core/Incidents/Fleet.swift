@@ -94,6 +94,7 @@ struct Fleet: Sendable {
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
     var failedRuns: [Slot: FailedRun] = [:]
+    var hosts = HostLines()
     /// When each node was last paused or resumed.
     var resumptions: [Slot: Instant] = [:]
     private var nodes: [Node] = []
@@ -233,6 +234,7 @@ struct Fleet: Sendable {
     /// Keeps what a suspicion says about the failure. Call it before the node or its flapping is changed.
     mutating func noteFailure(of slot: Slot, _ suspicion: NodeVerdict) {
         let node = self[slot]
+        hosts.note(suspicion, of: slot)
         if !node.isSuspected {
             let hasFirstVerdict = node.isHeard && flapping[slot] == nil && node.cause != .restored
             onsets[slot] = Onset(suspicion, start: hasFirstVerdict ? node.since : nil)
@@ -247,6 +249,7 @@ struct Fleet: Sendable {
         onsets[slot] = nil
         self[clock: slot] = nil
         failedRuns[slot] = nil
+        hosts.forget(slot)
     }
 
     /// - Returns: The node's former domains, which the caller must release.

@@ -10,7 +10,7 @@ extension Incident {
     private static let maxLabelBytes = 4096
     private static let anyLabel: [String: [String]] = ["*": []]
 
-    /// Sets the count, the names, the runs, and the shared labels.
+    /// Sets the count, the names, the runs, the line about hosts, and the shared labels.
     package mutating func name(_ members: [IncidentState.Member]) {
         count = members.count
         nodes = members.prefix(Self.maxNamedNodes).map(\.identity.description)
@@ -22,6 +22,7 @@ extension Incident {
                 runs.append("\(member.identity): \(failure)".escapingControls)
             }
         }
+        host = members.hostLine
         outputs = []
         var seen: Set<String> = []
         for member in members where outputs.count < Self.maxOutputs {

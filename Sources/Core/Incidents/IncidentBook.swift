@@ -90,7 +90,7 @@ struct IncidentBook: Sendable {
         if state.replaces(largest: largestVersion(about: subject)) { entries[subject]?.largest = state.incident }
         if trouble.hasTakenOver || state.incident.isSilenced != announced.isSilenced {
             announceChange(of: subject)
-        } else if state.incident != announced, noticeTimers[subject] == nil {
+        } else if state.incident.differs(from: announced), noticeTimers[subject] == nil {
             noticeTimers[subject] = moment.now + IncidentTiming.changeDelay
         }
     }
@@ -132,7 +132,7 @@ struct IncidentBook: Sendable {
 
     private mutating func announceChange(of subject: Subject) {
         noticeTimers[subject] = nil
-        guard var entry = entries[subject], entry.incident != entry.announced else { return }
+        guard var entry = entries[subject], entry.incident.differs(from: entry.announced) else { return }
         entry.incident.advanceRevision()
         entry.announced = entry.incident
         entries[subject] = entry

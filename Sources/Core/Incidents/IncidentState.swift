@@ -13,6 +13,8 @@ package struct IncidentState: Sendable {
         var failedRun: FailedRun?
         /// What it has reported, unless it is a job.
         var failure: String?
+        /// Whether its machine still answers; nil if that is not known.
+        var host: HostAnswer?
         /// Whether the summary of its incident says why it is down.
         var isInSummary = false
 

@@ -278,6 +278,7 @@ package struct IncidentTracker: Sendable {
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
+            troubles.noteHost(in: notice)
             if let carrier = notice.carrierID {
                 troubles.note(carrier, isSilent: notice.meaning == .carrierSilent, at: now)
             }

@@ -53,6 +53,7 @@ import Testing
         var notice = NoticeMessage(.other(code: "paused"), about: nil, at: place)
         notice.incident = Incident()
         notice.incident?.runs = ["jobs/backup: it missed a run"]
+        notice.incident?.host = "10.0.0.5 still answers."
         notice.reason = "new disk"
         notice.carrier = change.carrier
         notice.carrierID = Carrier(keyName: nil, address: "10.0.0.5")
@@ -82,11 +83,13 @@ import Testing
                 .node(NodeNotice(.runFailed(reason: ""), node)), .node(NodeNotice(.invalidJobOptions(""), node)),
                 .node(NodeNotice(.probeFailed(reason: ""), node)), .node(NodeNotice(.probesSteady, node)),
                 .node(NodeNotice(.probesUnstable(reason: "", seconds: 1), node)),
+                .host(HostNotice(about: .node(node), address: "", answers: true)),
+                .host(HostNotice(about: .node(node), address: "", answers: false)),
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .unnamed, .limitReached, .socketReset,
-                .feedBehind, .access, .node, .clusterJoined, .clusterLost,
+                .feedBehind, .access, .node, .host, .clusterJoined, .clusterLost,
                 .feedCaughtUp, .stateStoreLost, .stateStoreRecovered, .recordingStopped, .tuned, .reloaded,
                 .duplicateAgent, .holdReleased:
                 break
@@ -101,7 +104,7 @@ import Testing
             + holds.map(\.rawValue) + IncidentChange.Step.allCases.map(\.code)
         let sections = [
             "Notices about a node", "Notices about groups", "Notices about incidents", "Notices about the detector",
-            "Notices about carriers", "Holds", "Policy changes",
+            "Notices about carriers", "Notices about machines", "Holds", "Policy changes",
         ]
         #expect(try names(in: sections) == Set(codes + ofCarriers))
     }

@@ -10,7 +10,7 @@ import Testing
         .relabelled, .forgotten, .paused(seconds: 2), .paused(seconds: nil), .resumed, .flapping, .runFailed,
         .runSucceeded, .connectionClosed(graceSeconds: 2), .failureReported,
         .heardAgain(seconds: 63), .silentAgain(silenceSeconds: 3),
-        .probeFailed, .probesUnstable(seconds: 300), .probesSteady,
+        .probeFailed, .probesUnstable(seconds: 300), .probesSteady, .host(answers: true), .host(answers: false),
         .hold(.begins), .hold(.omitted), .detectorStarted(awaySeconds: nil), .detectorStarted(awaySeconds: 4),
         .detectorStopped, .detectorPaused(seconds: 1), .detectorPaused(seconds: 1, count: 2),
         .machineSuspended(seconds: 3),

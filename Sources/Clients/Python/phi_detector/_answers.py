@@ -105,6 +105,7 @@ class Explanation(TypedDict, total=False):
     votes: dict[str, str]
     elsewhere: bool
     address: str
+    host: dict[str, Any]
     target: str
     alert: dict[str, Any]
     held_seconds: float

@@ -119,6 +119,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var failure: String?
     /// The address from which the node was last heard, which may be that of its relay or prober; nil if it is not known.
     public var address: String?
+    /// Whether the machine of the silent node, or of its relay or prober, still answers; nil if that is not known.
+    public var host: HostAnswer?
     /// What the node's prober checks, such as a URL; nil unless the node is probed.
     public var target: String?
     /// Nil unless the node is probed, by a prober of version 0.8 or later.
@@ -151,7 +153,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target, alert
-        case probes
+        case probes, host
         case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"

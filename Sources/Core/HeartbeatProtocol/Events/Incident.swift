@@ -77,6 +77,8 @@ public struct Incident: Hashable, Sendable {
     package var runs: [String] = []
     /// What its failed jobs have printed, each after a line with the name of the job. Equal texts appear once.
     package var outputs: [String] = []
+    /// One sentence that says whether the machines of its nodes still answer; nil if that is not known.
+    package var host: String?
     /// The labels that all its nodes have.
     package var labels: [String: String] = [:]
     /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
@@ -86,6 +88,13 @@ public struct Incident: Hashable, Sendable {
     package var labelValues: [String: [String]] = [:]
 
     package init() {}
+
+    /// Whether the two differ in more than `host`. That line goes along with other news, and is never the reason for a message.
+    package func differs(from other: Incident) -> Bool {
+        var other = other
+        other.host = host
+        return self != other
+    }
 
     package mutating func advanceRevision() { revision = min(revision, .max - 1) + 1 }
 
@@ -99,6 +108,7 @@ public struct Incident: Hashable, Sendable {
         end.summary = summary
         end.pause = nil
         end.outputs = []
+        end.host = nil
         return end
     }
 }
@@ -142,6 +152,7 @@ extension Incident: JSONObject, Codable {
         try fields.field("ended", &ended)
         try fields.field("group", &group)
         try fields.field("groups", &groups)
+        if host != nil || Fields.isReading { try fields.field("host", &host) }
         try fields.field("id", &id)
         try fields.field("kind", &kind)
         try fields.field("label_values", &labelValues)

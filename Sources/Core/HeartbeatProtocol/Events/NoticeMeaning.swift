@@ -46,6 +46,8 @@ package enum NoticeMeaning: Hashable, Sendable {
     /// Most of a node's probes fail. That holds for this time, unless it is said again.
     case probesUnstable(seconds: Double)
     case probesSteady
+    /// Whether the machine of a suspected node, or of a silent carrier, still answers.
+    case host(answers: Bool)
 
     // About a relay, a prober, or a gossip agent.
     case carrierSilent
@@ -101,6 +103,7 @@ extension NoticeMeaning {
         case "probe-failed": self = .probeFailed
         case "probes-unstable": self = .probesUnstable(seconds: seconds)
         case "probes-steady": self = .probesSteady
+        case "host-answers", "host-silent": self = .host(answers: code == "host-answers")
         case "carrier-silent": self = .carrierSilent
         case "carrier-heard": self = .carrierHeard
         case "detector-started": self = .detectorStarted(awaySeconds: numbers["away_seconds"])
@@ -150,6 +153,7 @@ extension NoticeMeaning {
         case .probeFailed: ("probe-failed", [:])
         case .probesUnstable(let seconds): ("probes-unstable", ["seconds": seconds])
         case .probesSteady: ("probes-steady", [:])
+        case .host(let answers): (answers ? "host-answers" : "host-silent", [:])
         case .carrierSilent: ("carrier-silent", [:])
         case .carrierHeard: ("carrier-heard", [:])
         case .hold(let phase): (phase.rawValue, [:])

@@ -21,7 +21,7 @@ public struct NoticeMessage: Hashable, Sendable {
     public var key: String?
     /// Of a mass silence: the name of the group, or `all`.
     public var scope: String?
-    /// Of `carrier-silent` and `carrier-heard`, and of a hold of only its nodes: the relay, prober, or gossip agent, in words.
+    /// Of a notice about a carrier, and of a hold of only its nodes: the relay, prober, or gossip agent, in words.
     public var carrier: String?
     /// Of `carrier-silent` and `carrier-heard`: the same carrier, as beacons list it.
     package var carrierID: Carrier?

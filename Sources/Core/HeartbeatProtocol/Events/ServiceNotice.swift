@@ -34,6 +34,7 @@ package enum ServiceNotice: Hashable, Sendable {
     case duplicateAgent(NodeIdentity)
     case access(AccessNotice)
     case node(NodeNotice)
+    case host(HostNotice)
     /// The detector takes part in the verdicts of the cluster with this name.
     case clusterJoined(String)
     /// It does not, for this reason.
@@ -58,6 +59,7 @@ package enum ServiceNotice: Hashable, Sendable {
         case .duplicateAgent(let identity): .node(identity)
         case .access(let notice): notice.scope
         case .node(let notice): .node(notice.node)
+        case .host(let notice): notice.node.map(PolicyScope.node) ?? .everyone
         default: .everyone
         }
     }
@@ -135,6 +137,7 @@ extension NoticeMessage {
             (code, explanation, by) = (notice.code.rawValue, notice.explanation, notice.by)
             numbers["count"] = notice.count.map(Double.init)
         case .node(let notice): self = NoticeMessage(notice, at: place)
+        case .host(let notice): self = NoticeMessage(notice, at: place)
         case .clusterJoined(let name):
             code = "cluster-joined"
             explanation = "The detector takes part in the verdicts of the cluster \(name)."

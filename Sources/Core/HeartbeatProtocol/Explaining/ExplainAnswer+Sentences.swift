@@ -12,7 +12,7 @@ extension ExplainAnswer {
             return [verdict, "This detector has no heartbeats of \(subject), and shows the verdict of its cluster."]
         }
         if let job, let at { return [verdict] + job.sentences(about: subject, at: at) }
-        return ["\(verdict) \(heard)", decision, levels.first?.timeoutReason].compactMap(\.self)
+        return ["\(verdict) \(heard)", host?.explanation, decision, levels.first?.timeoutReason].compactMap(\.self)
     }
 
     package var details: [String] {

@@ -35,6 +35,7 @@ struct OutageReport {
         trouble.members = (core + dependents).map { slot in
             var member = fleet[slot].member
             member.failedRun = fleet.failedRuns[slot]
+            member.host = fleet.host(of: slot)
             member.isInSummary = slot == root
             return member
         }

@@ -20,6 +20,7 @@ import { eventRow, fold, literally } from './events.js';
  * @property {number} count
  * @property {string[]} nodes
  * @property {string[]} [runs]
+ * @property {string} [host]
  * @property {string[]} groups
  * @property {Record<string, string>} labels
  * @property {boolean} silenced
@@ -144,11 +145,11 @@ function when({ began, ended }) {
 }
 
 /**
- * What went wrong with its newest jobs.
+ * Whether its machines still answer, and what went wrong with its newest jobs.
  * @param {Incident} incident
  */
 function runs(incident) {
-  return (incident.runs ?? []).slice(0, FEW).map((run) => element('span', { class: 'remark pale' }, marked(run)));
+  return [incident.host, ...(incident.runs ?? []).slice(0, FEW)].filter(Boolean).map((run) => element('span', { class: 'remark pale' }, marked(run)));
 }
 
 /**

@@ -48,9 +48,10 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert, host }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
+    host?.explanation,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
   ];
   const ago = `${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago`;

@@ -703,6 +703,7 @@ components:
         ended: {type: [string, "null"], format: date-time}
         end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
         runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs and with each node that reported a failure}
+        host: {type: string, description: One sentence that says whether the machines of its nodes still answer}
         outputs: {type: array, items: {type: string}, description: What its failed jobs have printed}
         count: {type: integer}
         nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
@@ -873,6 +874,11 @@ components:
         learned: {$ref: "#/components/schemas/Texts"}
         curve: {type: array, items: {type: object, properties: {silence_seconds: {type: number}, phi: {type: number}}}}
         address: {type: string, description: 'From where the node, its relay, or its prober was last heard'}
+        host:
+          type: object
+          description: Whether the machine of the silent node, or of its relay or prober, still answers
+          required: [answers, explanation]
+          properties: {answers: {type: boolean}, explanation: {type: string}}
         target: {type: string, description: What its prober checks}
         probes:
           type: object

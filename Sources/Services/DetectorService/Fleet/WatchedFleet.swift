@@ -18,6 +18,7 @@ struct WatchedFleet: ~Copyable {
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
     var probes = ProbeRecords()
+    var hosts = HostAnswers()
     private(set) var addresses = NodeAddresses()
     private var expected = ExpectedNodes()
     private var events: [Event] = []

@@ -31,6 +31,10 @@ struct CarrierReports {
 
     func contains(_ id: ConnectionID) -> Bool { known[id] != nil }
 
+    func connections(declaredAs carrier: Carrier) -> [ConnectionID] {
+        known.filter { $0.value.connection.carrier == carrier }.map(\.key)
+    }
+
     /// A connection has declared itself a carrier.
     /// - Parameter since: When its first node or job was heard.
     mutating func add(_ id: ConnectionID, of carrier: Carrier, with nodes: Set<NodeKey>, since: Instant) {

@@ -11,6 +11,8 @@ struct ConnectionIntake {
     private static let ofAgent = ConnectionID(socket: 1, descriptor: -1)
 
     var table = Connections()
+    /// Whether the last update has left reports of connections unread.
+    private(set) var isBehind = false
     private let links: ServiceLinks
     /// Whether the thread that sends within this process is a gossip agent. The detector's own prober is no carrier.
     private let hasAgent: Bool
@@ -81,11 +83,13 @@ struct ConnectionIntake {
     mutating func update(
         _ fleet: inout WatchedFleet, from sockets: inout HeartbeatSockets, isDrained: Bool, isReliable: Bool
     ) throws(ZeroMQError) {
-        guard table.awaitsUpdate || !sockets.areConnectionsQuiet else { return }
+        guard isBehind || table.awaitsUpdate || !sockets.areConnectionsQuiet else { return }
         var changes: [Connections.Change] = []
         // Bounded, so that heartbeats get their turn.
         for _ in 0..<1000 {
-            guard let event = try sockets.connectionEvent() else { break }
+            let event = try sockets.connectionEvent()
+            isBehind = event != nil
+            guard let event else { break }
             switch event {
             case .changed(let change): changes.append(change)
             case .failedHandshake: links.access.audit.refuseHandshakeWithoutKey()

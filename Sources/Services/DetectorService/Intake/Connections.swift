@@ -75,6 +75,9 @@ struct Connections {
     /// Whether the node is known to use this connection. Most announcements say nothing new.
     func isKnown(_ key: NodeKey, at id: ConnectionID) -> Bool { places[key.rawValue] == id.number }
 
+    /// The connection through which the node was last heard, if that is still open.
+    func connection(of key: NodeKey) -> ConnectionID? { places[key.rawValue].map(ConnectionID.init(number:)) }
+
     /// The nodes that are known to use a connection.
     func nodes(at id: ConnectionID) -> Set<NodeKey> { connections[id]?.nodes ?? [] }
 

@@ -372,6 +372,9 @@ struct HeartbeatIntake: ~Copyable {
 
     /// Whether a connection has closed that the detector does not know of yet.
     var hasClosedConnections: Bool { connections.table.hasClosed }
+    var connectionTable: Connections { connections.table }
+    /// Whether the table has all openings and closings that libzmq had reported when this turn began.
+    var areConnectionsCurrent: Bool { !connections.isBehind }
 
     mutating func updateConnections(of fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool)
         throws(ZeroMQError)

@@ -24,13 +24,15 @@ struct HeartbeatSockets: ~Copyable {
         ) { (socket) throws(ZeroMQError) in
             for prefix in prefixes { try socket.subscribe(to: prefix) }
         }
-        let connecting = try Socket.heartbeatReceiver(.subscribe, .heartbeatFetcher, in: context)
+        let connecting = try Socket.heartbeatReceiver(.subscribe, Self.liveness(ofSocket: 1), in: context)
         for prefix in prefixes { try connecting.subscribe(to: prefix) }
         let connector = try Connector(of: connecting, to: connect, monitoring: .always, in: context)
         self.listening = listening
         self.connecting = connecting
         self.connector = connector
     }
+
+    static func liveness(ofSocket index: Int) -> Liveness { index == 0 ? .heartbeatListener : .heartbeatFetcher }
 
     private static func prefixes(of shard: Shard) -> [[UInt8]] {
         // Subscribes to everything, not to the prefix of heartbeats, so that other frames are counted and reported.

@@ -21,6 +21,7 @@ struct DetectorLoop: ~Copyable {
     private var requests: RequestHandler
     private var recording: LoopRecording
     private var chores = IncidentChores()
+    private var hosts = HostAsker()
     /// Nil if there is no state store.
     private var learnedState: LearnedStateWriter?
     private var log: LoopLog
@@ -67,7 +68,8 @@ struct DetectorLoop: ~Copyable {
         while true {
             let asleep = links.now
             let isBusy = intake.hasClosedConnections || fleet.detector.isChangingPolicies
-            let workDue = isBusy ? asleep : requests.workDue(at: asleep) ?? fleet.pauses.nextWindow
+            let ownWork = isBusy ? asleep : requests.workDue(at: asleep) ?? fleet.pauses.nextWindow
+            let workDue = min(ownWork, hosts.due ?? .never)
             guard let wakeUp = turn.sleep(at: asleep, nextDeadline: fleet.recorded.nextDeadline, workDue: workDue)
             else {
                 carryOutEffects()
@@ -85,6 +87,7 @@ struct DetectorLoop: ~Copyable {
             if awake >= fleet.pauses.nextWindow { beginMaintenance(at: awake) }
             try detect()
             reportTurn(at: awake)
+            if let due = hosts.due, awake >= due, intake.areConnectionsCurrent { askHosts() }
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
             if requests.workDue(at: awake) != nil { serveRequests(at: awake) }
@@ -105,6 +108,13 @@ struct DetectorLoop: ~Copyable {
             silentCarriers: fleet.detector.silentCarriers, sharedNames: fleet.detector.sharedNames)
         if !report.heldGroups.isEmpty { report.heldCarriers = fleet.detector.inspector.heldCarriers }
         links.report.note(report)
+    }
+
+    private mutating func askHosts() {
+        let now = links.now
+        for notice in hosts.proceed(connections: intake.connectionTable, in: &fleet, at: now) {
+            links.publisher.put(.notice(.host(notice), at: now))
+        }
     }
 
     // MARK: Heartbeats and deadlines
@@ -212,6 +222,7 @@ struct DetectorLoop: ~Copyable {
                 calls.forget(NodeKey(of: transition.node))
                 source?.agent?.forgotten.put(NodeKey(of: transition.node))
             }
+            hosts.note(batch.events, connections: intake.connectionTable, at: batch.decided)
             links.report.note(silentCarriers: fleet.detector.silentCarriers)
             links.publisher.put(.events(batch))
         }
