@@ -106,7 +106,8 @@ struct Alert: Sendable {
         // A summary also counts nodes that this receiver does not select. If only those change, the alert has not changed.
         let keepsItsNodes =
             view.nodes == nodes && incident.labels == record.incident.labels && incident.runs == record.incident.runs
-        let isSame = view.isWhole ? !incident.differs(from: record.incident) : keepsItsNodes && Phase(of: incident) == phase
+        let isSame =
+            view.isWhole ? !incident.differs(from: record.incident) : keepsItsNodes && Phase(of: incident) == phase
         if let nodes {
             for node in nodes where !view.nodes.contains(node) { noteDeparture(of: node, departures[node]) }
         }

@@ -116,7 +116,8 @@ extension Incident {
         ]
         let ofHost = [host?.escapingControls.cut(toBytes: size.bytesPerLine)].compactMap(\.self)
         let ofJobs = size.lines(of: runs.map(clock.localized) + outputBlocks, beside: [summary] + ofHost)
-        return (ended == nil ? ofHost + ofJobs : []) + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+        return (ended == nil ? ofHost + ofJobs : [])
+            + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
     }
 
     /// The mark before each line keeps a job's words apart from Phi's.

@@ -18,6 +18,8 @@ struct IncidentBook: Sendable {
         var largest: Incident
         /// How it ends, if its trouble is over and it only waits because it flaps.
         var pendingEnd: Finding.End?
+        /// What receivers have last got; nil if this run has not described the incident yet.
+        var state: IncidentState?
     }
     private var entries: [Subject: Entry] = [:]
     /// The oldest first.
@@ -82,6 +84,7 @@ struct IncidentBook: Sendable {
 
         let state = state(of: trouble, about: subject)
         update.states.append(state)
+        defer { entries[subject]?.state = state }
         guard let announced = entries[subject]?.announced else {
             add(state.incident, largest: state.incident)
             return update.notices.append(IncidentChange(.opened, state.incident))
@@ -112,6 +115,24 @@ struct IncidentBook: Sendable {
         state.wasRepaired = trouble.wasRepaired
         state.hasSpread = trouble.hasSpread
         return state
+    }
+
+    /// Changes only the lines about machines. To describe the incidents anew would bring other changes forward, and so cause messages.
+    mutating func refreshHosts(of subjects: [Subject], in fleet: Fleet) -> [IncidentState] {
+        var changed: [IncidentState] = []
+        for subject in subjects {
+            guard let entry = entries[subject], var state = entry.state else { continue }
+            let hosts = state.members.map { fleet.slots[$0.identity].flatMap(fleet.host(of:)) }
+            guard hosts != state.members.map(\.host) else { continue }
+            for index in hosts.indices { state.members[index].host = hosts[index] }
+            state.incident = entry.incident
+            state.incident.host = state.members.hostLine
+            state.hasSpread = false
+            entries[subject]?.incident = state.incident
+            entries[subject]?.state = state
+            changed.append(state)
+        }
+        return changed
     }
 
     private func newIncident(about subject: Subject, _ trouble: Finding.Trouble) -> Incident {

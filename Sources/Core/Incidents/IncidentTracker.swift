@@ -141,10 +141,11 @@ package struct IncidentTracker: Sendable {
         }
         var update = book.dequeueUpdate(at: moment)
         update.awaitedProbes = exchange(&troubles.fleet.alerts.awaitedProbes, with: AwaitedProbes())
+        let described = update.states.reduce(0) { $0 + $1.members.count + $1.labelsOfOthers.count }
+        update.states += book.refreshHosts(of: troubles.fleet.hosts.dequeueOutdated(at: now), in: troubles.fleet)
         guard examinesNodes else { return update }
         update.departures = exchange(&troubles.outages.table.departures, with: [:])
             .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
-        let described = update.states.reduce(0) { $0 + $1.members.count + $1.labelsOfOthers.count }
         if described > Self.maxNodesWithoutRest {
             restsUntil = now + Self.restPerNode * described
             repairsRestUntil = now + Self.restPerNode * described * Self.restFactorOfRepairs
@@ -278,7 +279,7 @@ package struct IncidentTracker: Sendable {
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
-            troubles.noteHost(in: notice)
+            troubles.noteHost(in: notice, at: now)
             if let carrier = notice.carrierID {
                 troubles.note(carrier, isSilent: notice.meaning == .carrierSilent, at: now)
             }

@@ -43,7 +43,7 @@ struct NodeTroubles: Sendable {
     var nextDeadline: Instant? {
         earliest(
             pauses.nextEnd, timers.next, rejoinTimers.next, outages.nextDeadline, unstable.nextDeadline,
-            shortages.nextDeadline)
+            shortages.nextDeadline, fleet.hosts.due)
     }
 
     subscript(identity: NodeIdentity) -> Fleet.Node? { fleet.slots[identity].map { fleet[$0] } }

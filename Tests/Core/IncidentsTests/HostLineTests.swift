@@ -55,7 +55,8 @@ struct `The line about the machine of a node` {
         #expect(watch.opened.map(\.host) == [nil])
     }
 
-    @Test(arguments: ["host-answers", "host-silent"]) func `outlasts the connection only if it is silence`(code: String) {
+    @Test(arguments: ["host-answers", "host-silent"]) func `outlasts the connection only if it is silence`(code: String)
+    {
         var watch = Watch(unlabelled("web", 1))
         suspect(&watch, [node], at: 100)
         tell(&watch, code, about: node, at: 150)

@@ -14,6 +14,21 @@ struct HostLines: Sendable {
     fileprivate var ofNodes: [Fleet.Slot: Line] = [:]
     /// By the `description` of the carrier.
     fileprivate var ofCarriers: [String: Line] = [:]
+    /// The incidents whose line may be out of date.
+    fileprivate var outdated: Set<Subject> = []
+    /// When to bring them up to date. The notices of a second are taken together, because an incident may have very many nodes.
+    private(set) var due: Instant?
+
+    fileprivate mutating func noteChange(in subject: Subject, at now: Instant) {
+        outdated.insert(subject)
+        due = due ?? now + .seconds(1)
+    }
+
+    mutating func dequeueOutdated(at now: Instant) -> [Subject] {
+        guard let time = due, time <= now else { return [] }
+        due = nil
+        return exchange(&outdated, with: []).sorted()
+    }
 
     mutating func forget(_ slot: Fleet.Slot) { ofNodes[slot] = nil }
 
@@ -35,31 +50,35 @@ extension Fleet {
 
 extension NodeTroubles {
     /// Give it each notice. Some of them end what an earlier one has said.
-    mutating func noteHost(in notice: NoticeMessage) {
+    mutating func noteHost(in notice: NoticeMessage, at now: Instant) {
         switch notice.meaning {
         case .host(let answers):
             let text = String(notice.explanation.unicodeScalars.prefix(HostLines.maxLength)).escapingControls
-            set(HostLines.Line(answer: HostAnswer(answers: answers, explanation: text), at: notice.place.at), by: notice)
-        case .heardAgain, .carrierHeard: set(nil, by: notice)
+            let answer = HostAnswer(answers: answers, explanation: text)
+            set(HostLines.Line(answer: answer, at: notice.place.at), by: notice, at: now)
+        case .heardAgain, .carrierHeard: set(nil, by: notice, at: now)
         case .connectionClosed:
             // The process no longer hangs. The connection to a silent machine closes too, which says nothing new.
-            if let slot = slot(in: notice), fleet.hosts.ofNodes[slot]?.answer.answers == true { set(nil, by: notice) }
+            guard let slot = slot(in: notice), fleet.hosts.ofNodes[slot]?.answer.answers == true else { return }
+            set(nil, by: notice, at: now)
         default: break
         }
     }
 
-    private func slot(in notice: NoticeMessage) -> Slot? { EventMessage.notice(notice).node.flatMap { fleet.slots[$0] } }
+    private func slot(in notice: NoticeMessage) -> Slot? {
+        EventMessage.notice(notice).node.flatMap { fleet.slots[$0] }
+    }
 
-    private mutating func set(_ line: HostLines.Line?, by notice: NoticeMessage) {
+    private mutating func set(_ line: HostLines.Line?, by notice: NoticeMessage, at now: Instant) {
         if let slot = slot(in: notice) {
             guard line != nil || fleet.hosts.ofNodes[slot] != nil else { return }
             fleet.hosts.ofNodes[slot] = line
-            outages.noteChange(of: slot)
+            if let cause = outages.table.causes[slot] { fleet.hosts.noteChange(in: cause.subject, at: now) }
         } else if let name = notice.carrier, let carrier = Carrier(writtenAs: name) {
             if fleet.hosts.ofCarriers.count >= HostLines.maxCarriers { fleet.hosts.ofCarriers = [:] }
             fleet.hosts.ofCarriers[name] = line
             let cause = Outage.Cause.domain(.carrier(carrier))
-            if line != nil, outages.table.outages[cause] != nil { outages.table.changed.insert(cause) }
+            if outages.table.outages[cause] != nil { fleet.hosts.noteChange(in: cause.subject, at: now) }
         }
     }
 }

@@ -30,7 +30,8 @@ struct IncidentTable {
                 incident.cause ?? incident.summary,
             ]
             let remarks = [
-                incident.host, nodes(of: incident), pause(of: incident), incident.cause.map { _ in "ended: \(incident.summary)" },
+                incident.host, nodes(of: incident), pause(of: incident),
+                incident.cause.map { _ in "ended: \(incident.summary)" },
             ]
             let details = remarks.compactMap(\.self) + incident.runs
             return [row] + details.map { ["", "", "", "", $0] }

@@ -86,7 +86,7 @@ struct HostAsker {
                 for question in entry.questions where answers || !question.wasToldOfSilence {
                     var notice = HostNotice(about: question.subject, address: entry.connection.peer, answers: answers)
                     notice.labels = notice.node.map { fleet.labels[$0] } ?? [:]
-                    fleet.note(notice, carrying: connections.nodes(at: id), at: now)
+                    fleet.hosts.note(notice, carrying: connections.nodes(at: id), in: fleet.recorded.detector, at: now)
                     notices.append(notice)
                 }
                 // A silent machine may still answer later.

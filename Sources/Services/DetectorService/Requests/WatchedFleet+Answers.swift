@@ -22,7 +22,7 @@ extension WatchedFleet {
         answer.failure = failure(of: status)
         // A job has no lasting connection.
         if status.job == nil { answer.address = status.identity.flatMap { addresses[$0]?.address } }
-        answer.host = host(of: status)
+        answer.host = hosts.answer(about: status, silentCarriers: detector.silentCarriers)
         answer.target = target(of: status)
         answer.probes = recentProbes(of: status)
         answer.job = status.job.map(JobAnswer.init)

@@ -29,7 +29,8 @@ private struct ModelKernel {
 
     func read(at now: Int) -> KeepaliveReading? {
         guard closedAt == nil else { return nil }
-        return KeepaliveReading(silence: .milliseconds(now - lastHeard), probes: probes, retransmissions: retransmissions)
+        return KeepaliveReading(
+            silence: .milliseconds(now - lastHeard), probes: probes, retransmissions: retransmissions)
     }
 
     mutating func apply(_ new: KeepaliveSchedule, at now: Int) {
@@ -38,7 +39,7 @@ private struct ModelKernel {
     }
 
     /// Data that acknowledges nothing new need not reset the count of probes.
-    mutating func receiveData(at now: Int) { lastHeard = now }
+    mutating func receiveData(at now: Int) { if closedAt == nil { lastHeard = now } }
 
     mutating func run(to end: Int) {
         while closedAt == nil, min(timer, retransmissionTimer ?? .max) <= end {
