@@ -60,6 +60,7 @@ struct Stage {
         let answer: EventsAnswer<EventMessage> = try client.request(request, within: testTimeout)
         return answer.events.count { event in
             if case .notice(let notice) = event, notice.code == "detector-paused" { return false }
+            if event.isAboutMachine { return false }
             return event.place.sequence <= last
         }
     }
@@ -87,7 +88,7 @@ struct Audience: ~Copyable {
         for _ in 0..<6000 {
             try acting()
             if case .event(.notice(let notice), _)? = try subscriber.next(timeout: .milliseconds(10)),
-                !notice.isAboutRun
+                !notice.isAboutRun, !notice.isAboutMachine
             {
                 return notice
             }
@@ -99,6 +100,12 @@ struct Audience: ~Copyable {
 extension NoticeMessage {
     /// Whether the detector started, stopped, or was paused, as it may be at any time on a busy machine.
     var isAboutRun: Bool { ["detector-started", "detector-stopped", "detector-paused"].contains(code) }
+    /// Such a notice follows a suspicion whenever the kernel has answered.
+    var isAboutMachine: Bool { code.hasPrefix("host-") }
+}
+
+extension EventMessage {
+    var isAboutMachine: Bool { if case .notice(let notice) = self { notice.isAboutMachine } else { false } }
 }
 
 extension Stage {
@@ -142,7 +149,7 @@ extension Audience {
     }
     mutating func nextNotice() throws -> NoticeMessage {
         while let item = try subscriber.next(timeout: testTimeout) {
-            if case .event(.notice(let notice), _) = item, !notice.isAboutRun { return notice }
+            if case .event(.notice(let notice), _) = item, !notice.isAboutRun, !notice.isAboutMachine { return notice }
         }
         throw NothingCame()
     }

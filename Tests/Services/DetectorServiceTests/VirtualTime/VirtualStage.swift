@@ -164,7 +164,7 @@ final class VirtualStage {
 
     // MARK: Events
 
-    /// The events since the last call.
+    /// The events since the last call. Those about machines are left out, because the kernel answers in real time.
     func newEvents() throws -> [EventMessage] {
         let epoch = try stage.status.epoch
         if epoch != lastRead.epoch { lastRead = (epoch, 0) }
@@ -174,7 +174,7 @@ final class VirtualStage {
             var request = ControlFrame(id: 0, action: "events")
             request.since = lastRead.sequence
             let answer: EventsAnswer<EventMessage> = try client.request(request, within: testTimeout)
-            events += answer.events
+            events += answer.events.filter { !$0.isAboutMachine }
             lastRead.sequence = answer.through
             if !answer.more { return events }
         }
