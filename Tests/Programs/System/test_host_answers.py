@@ -202,3 +202,20 @@ def test_the_alert_of_a_cluster_has_the_line(run):
     until("the cluster's trust", lambda: etcd.count("/phi/shop/present/") == 1)
     node.send_signal(signal.SIGSTOP)
     await_alert(run, "frozen/node is down: its heartbeats stopped", f"127.0.0.1 {HANGS}")
+
+
+def test_of_two_relays_on_one_machine_the_silent_one_is_asked(run):
+    watcher = detector(run, endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
+    feed = follow(run, watcher)
+    relays = []
+    for groups in (("a", "b", "c"), ("d", "e", "f")):
+        endpoint = f"tcp://127.0.0.1:{free_port()}"
+        relays.append(run.start(run.phi, "relay", "--from", endpoint, "--to", watcher.endpoints["heartbeats"]))
+        for group in groups:
+            run.start(run.phi, "beat", "--group", group, "--node=node", "--every=500ms", "--to", endpoint)
+    await_nodes(watcher, "trusted", 6)
+    relays[1].send_signal(signal.SIGSTOP)
+    feed.line("host-answers")
+    await_nodes(watcher, "suspected", 3)
+    assert notices(feed) == [("relay or prober at 127.0.0.1 (for d/node and others)", "host-answers")]
+    assert [group for group in "ad" if "host" in json.loads(watcher.phi("explain", f"{group}/node", "--json"))] == ["d"]
