@@ -48,9 +48,10 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert, host }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
+    host?.explanation,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
     node.alert_pause && `Its alerts are paused for another ${duration(node.alert_pause.seconds_left)}${node.alert_pause.reason && `: ${node.alert_pause.reason}`}.`,
   ];
