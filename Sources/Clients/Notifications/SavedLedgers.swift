@@ -16,7 +16,7 @@ struct AlertRecord: Hashable, Sendable {
     var acknowledged: Acknowledgement?
     /// The group of its nodes, if the receiver gets one alert for each group.
     var group: String?
-    /// As in `Alert.ID`.
+    /// As in `Alert.ID`; nil in a record before version 4.
     var node: String?
     /// Nil before its first message, and for a receiver that keeps no alerts.
     var key: AlertKey?
@@ -96,9 +96,9 @@ extension AlertRecord: Codable {
     }
 }
 
-/// What all receivers have acknowledged, as it outlasts a restart. It reads the versions 1 to 3, and writes version 3.
+/// What all receivers have acknowledged, as it outlasts a restart. It reads the versions 1 to 4, and writes version 4.
 struct SavedLedgers: Codable, Sendable {
-    private static let currentVersion = 3
+    private static let currentVersion = 4
     private var version = Self.currentVersion
     /// By the keys of the receivers.
     var receivers: [String: [AlertRecord]] = [:]

@@ -193,7 +193,12 @@ extension BinaryWriter {
         for element in list { body(&self, element) }
     }
 
-    fileprivate mutating func write(incident: Incident) { write(bytes: (try? WireJSON.encode(incident)) ?? []) }
+    /// The line about machines is left out, because a restart forgets their answers.
+    fileprivate mutating func write(incident: Incident) {
+        var stored = incident
+        stored.host = nil
+        write(bytes: (try? WireJSON.encode(stored)) ?? [])
+    }
 
     fileprivate mutating func write(node: SavedIncidents.Node) {
         let verdict = node.verdict

@@ -119,13 +119,15 @@ import Testing
         let saved = """
             {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"digest":7,"group":"db",\
             "hasNews":false,"incident":\(incident),"key":{"firstNumber":1,"lastNumber":2,"scope":"here"},"loss":"merged",\
-            "severity":1,"takenOverNodes":[7],"wasSent":true}]},"roles":{"k":"r"},"version":3}
+            "severity":1,"takenOverNodes":[7],"wasSent":true}]},"roles":{"k":"r"},"version":4}
             """
         #expect(try SavedLedgers(Array(saved.utf8)).bytes == Array(saved.utf8))
-        let former = saved.replacing("\"version\":3", with: "\"version\":2")
-        #expect(try SavedLedgers(Array(former.utf8)).bytes == Array(saved.utf8))
+        for version in 2...3 {
+            let former = saved.replacing("\"version\":4", with: "\"version\":\(version)")
+            #expect(try SavedLedgers(Array(former.utf8)).bytes == Array(saved.utf8))
+        }
         #expect([Receiver(.slack, "http://a.invalid")].keys == ["e307392688737a30bde90990-1"])
-        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":3", with: "\"version\":4")] {
+        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":4", with: "\"version\":5")] {
             #expect(throws: SavedLedgers.Unreadable.self) { try SavedLedgers(Array(bad.utf8)) }
         }
     }
