@@ -5,6 +5,7 @@
 
 writes invented lives, with φ at the end of each gap and the timeout after it. AdaptiveReferenceTests compares the Swift model with them.
 The node has no group, no profile, and no send times. If it announces an interval, it keeps that interval in its first 16 gaps.
+Otherwise, its first five gaps are alike, and span less than ten seconds.
 """
 import math
 import random
@@ -132,10 +133,15 @@ class Model:
         return -math.log10(self.share((silence - self.pace.interval) / self.pace.scale, self.shares()[0]))
 
     @property
+    def allowance(self) -> float:
+        """A new node without an announcement has five minutes for each of its first steps."""
+        return 300 if not self.pace.announced and self.age < 5 else 0
+
+    @property
     def maximum(self) -> float:
         frequent = [stall for stall in self.stalls if stall.is_expected and max(stall.age, stall.distance) < 58 * 60]
         lifts = [] if self.pace.announced else [1.25 * stall.length for stall in frequent]
-        return max(MAXIMUM * (self.pace.announced or self.pace.interval), 3, self.pace.cover, *lifts)
+        return max(MAXIMUM * (self.pace.announced or self.pace.interval), 3, self.pace.cover, self.allowance, *lifts)
 
     def choose(self) -> float:
         shares, outages = self.shares()
@@ -161,7 +167,7 @@ class Model:
         if pace.announced and pace.cover > MAXIMUM * max(pace.interval, pace.announced):
             floors.append(pace.cover)
         minimum = MINIMUM * max(pace.interval, pace.announced)
-        return min(max(pace.interval + self.threshold * pace.scale, minimum, *floors), self.maximum)
+        return min(max(pace.interval + self.threshold * pace.scale, minimum, self.allowance, *floors), self.maximum)
 
     def count_stall(self, gap: float) -> None:
         new = Stall(gap, count=1)

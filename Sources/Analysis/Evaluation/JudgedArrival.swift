@@ -11,6 +11,8 @@ package struct JudgedArrival: Hashable, Sendable {
     package var phi: Double?  // suspicion at this arrival, before it was applied; nil: undefined
     package var previousDeadline: Int64?  // ns; in force until now; nil: none, so the node could not be suspected
     package var deadline: Int64?  // ns; when the node is suspected without a further heartbeat; nil: not yet defined
+    /// Whether `deadline` is the allowance of a new node's start. Its minutes would distort the mean timeout of a short trace.
+    package var isStarting = false
 
     package init(
         node: Int, at: Int64, step: Int64?, delay: Int64?, phi: Double?, previousDeadline: Int64?, deadline: Int64?

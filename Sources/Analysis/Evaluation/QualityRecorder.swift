@@ -38,7 +38,7 @@ package struct QualityRecorder: Sendable {
         samples += 1
         lost += Int128(max(arrival.step ?? 1, 1)) - 1
         delay += Int128(arrival.delay ?? 0)
-        if let deadline = arrival.deadline {
+        if let deadline = arrival.deadline, !arrival.isStarting {
             deadlines += 1
             margin += Int128(deadline) - Int128(arrival.at)
             timeouts.insert(node: node, delay: arrival.delay ?? 0, from: arrival.at, until: deadline)

@@ -109,7 +109,7 @@ package struct ReplayedDetector {
         let (phi, deadline) = (replayed.phi, replayed.deadline)
         var gap = accumulator.record(
             heartbeat, at: now, phi: phi, deadlineBefore: ending == .outage ? nil : replayed.previousDeadline,
-            deadline: deadline)
+            deadline: deadline, isStarting: replayed.isStarting)
         gap?.ending = ending
         gap?.thresholdPhi = replayed.thresholdPhi
         try onHeartbeat(
@@ -142,7 +142,8 @@ package struct QualityAccumulator {
     }
 
     mutating func record(
-        _ heartbeat: Heartbeat, at now: Instant, phi: Double?, deadlineBefore: Instant?, deadline: Instant?
+        _ heartbeat: Heartbeat, at now: Instant, phi: Double?, deadlineBefore: Instant?, deadline: Instant?,
+        isStarting: Bool = false
     ) -> JudgedGap? {
         let before = last[heartbeat.key]
         let number = before?.number ?? last.count
@@ -150,11 +151,11 @@ package struct QualityAccumulator {
             number: number, arrivals: (before?.arrivals ?? 0) + 1, incarnation: heartbeat.incarnation,
             sequence: heartbeat.sequence)
         let ahead = before.map { Int64(Int32(bitPattern: heartbeat.sequence &- $0.sequence)) }
-        return quality.record(
-            JudgedArrival(
-                node: number, at: now.nanoseconds,
-                step: before?.incarnation == heartbeat.incarnation ? ahead.map { max(1, $0) } : nil,
-                delay: nil, phi: phi, previousDeadline: deadlineBefore?.nanoseconds,
-                deadline: deadline?.nanoseconds))
+        var arrival = JudgedArrival(
+            node: number, at: now.nanoseconds,
+            step: before?.incarnation == heartbeat.incarnation ? ahead.map { max(1, $0) } : nil,
+            delay: nil, phi: phi, previousDeadline: deadlineBefore?.nanoseconds, deadline: deadline?.nanoseconds)
+        arrival.isStarting = isStarting
+        return quality.record(arrival)
     }
 }

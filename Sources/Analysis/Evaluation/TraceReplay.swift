@@ -166,12 +166,13 @@ package struct TraceReplay {
         guard nodes[row.node].isJudged else { return nil }
 
         let phi = job == nil ? replayed.phi : nil
-        let arrival = JudgedArrival(
+        var arrival = JudgedArrival(
             node: row.node, at: row.arrival,
             step: isExempt ? nil : nodes[row.node].lastFresh.map { max(1, row.sequence.subtractingSaturated($0)) },
             delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isExempt ? nil : phi,
             previousDeadline: isExempt || wasSpared || ending == .outage ? nil : replayed.previousDeadline?.nanoseconds,
             deadline: replayed.deadline?.nanoseconds)
+        arrival.isStarting = replayed.isStarting
         (nodes[row.node].lastFresh, nodes[row.node].lastArrival) = (row.sequence, row.arrival)
         if nodes[row.node].arrivals == warmUp { warmingUp.remove(identities[row.node]) }
         return (arrival, phi, ending, replayed.thresholdPhi)

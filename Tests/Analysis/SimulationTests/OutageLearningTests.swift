@@ -179,6 +179,9 @@ private struct PunctualNode {
             watch.hear(
                 "a", number, sent: sent, announcing: seed % 2 == 0 ? interval : 0, at: Int64(arrival * Double(interval))
             )
+            // A new node without an announcement has the allowance of a start for five gaps. Its first 0.1 s count as one gap.
+            let isStarting = seed % 2 == 1 && (number - 4) * interval <= .milliseconds(150)
+            guard !isStarting else { continue }
             try #require(watch.timeout("a") <= max(.seconds(3), 16 * interval), "after heartbeat \(number)")
         }
     }

@@ -124,7 +124,8 @@ struct SilenceBound {
 
     private func fleet(of node: Node) -> Scenario.Fleet? { scenario.fleets.first { $0.group == node.identity.group } }
 
-    /// Whether the node's life has had only one heartbeat, or two within a tenth of a second, and has the allowance of a start.
+    /// Whether the node has the allowance of a start. That is so if its life has had only one heartbeat, or two within a tenth of a
+    /// second, or if all its heartbeats span less than ten seconds and five gaps.
     private func isStarting(_ node: Node, after arrivals: ArraySlice<Message>) -> Bool {
         var fresh: [Message] = []
         for arrival in arrivals {
@@ -133,6 +134,7 @@ struct SilenceBound {
             if arrival.isFresh || isBack { fresh.append(arrival) }
         }
         guard allowsStarts, fleet(of: node)?.announcesInterval == false, let last = fresh.last else { return false }
+        if fresh.count <= 5, last.at - fresh[0].at < .seconds(10) { return true }
         let life = Array(fresh.reversed().prefix { $0.incarnation == last.incarnation && $0.report == .alive })
         return life.count == 1 || life.count == 2 && last.at - life[1].at < .milliseconds(100)
     }

@@ -143,6 +143,7 @@ def test_a_hung_loop_is_suspected_until_it_goes_on(detector, process):
             threading.Thread(target=work, daemon=True).start()
         is_working.set()
         read(feed, to="trusted")
+        until("the end of its start", lambda: detector.client.nodes()[0]["samples"] >= 5)
         is_working.clear()
         assert read(feed, to="suspected")[-1].cause == "timeout"
         is_working.set()

@@ -146,7 +146,7 @@ enum Explanation {
         }
         switch evidence.timeoutBasis {
         case .maximum: return "Its timeout of \(timeout) is the longest that its policy allows."
-        case .start: return "The node announces no interval, and had \(timeout) for its first step."
+        case .start: return "The node announces no interval, and had \(timeout) for its start."
         case .shortfall:
             return "The node delivers less than a quarter of the heartbeats that it announces, "
                 + "so its timeout stays at \(timeout)."

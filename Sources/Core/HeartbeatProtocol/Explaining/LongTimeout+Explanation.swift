@@ -28,7 +28,7 @@ extension LongTimeout {
     private var outlook: String {
         if case .batches = cause { return "It is back to normal when they arrive one by one." }
         if case .regularStall = cause { return "It is back to normal when Phi no longer expects them." }
-        if case .start = cause { return "It is back to normal after the node's first step." }
+        if case .start = cause { return "It is back to normal when the node's first steps have shown its pace." }
         if case .slowDetector = cause { return "It is back to normal when the detector has caught up." }
         guard let heartbeatsLeft else { return "It stays long for more than \(Self.horizon) heartbeats." }
         let unit = heartbeatsLeft < 200 ? 10 : 100

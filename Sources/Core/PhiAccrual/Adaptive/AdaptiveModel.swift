@@ -39,14 +39,29 @@ package struct AdaptiveModel: ArrivalModel {
     // MARK: Learning
 
     package mutating func observe(_ arrival: Arrival, in group: inout GroupLateness) {
+        guard pace.isKnown, !contract.isStarting else { return observeAtStart(arrival, in: &group) }
+        observeStep(arrival, in: &group)
+    }
+
+    @inline(never) private mutating func observeAtStart(_ arrival: Arrival, in group: inout GroupLateness) {
+        if contract.mayBeTrials(gaps: samples) {
+            contract.continueTrial(with: arrival.length)
+            // The work begins with a much longer gap than the trials had. That gap replaces their pace.
+            if pace.isKnown, arrival.length >= Pace.moment, pace.isLong(arrival.lengthPerStep) { pace = Pace() }
+        }
         // The first step of a life includes the time to load. It gives an interval to a node that has none, and is no lateness.
-        guard pace.isKnown, !contract.isStarting else {
-            skip(arrival)
-            guard !pace.isKnown else { return }
+        if !pace.isKnown {
             pace.observe(arrival, announced: contract.announced, isForeseen: false)
             if pace.isKnown { samples += 1 }
-            return
+        } else if contract.isInFirstStep {
+            pace.restartSchedule()
+        } else {
+            observeStep(arrival, in: &group)
         }
+        contract.noteStep(isMoment: arrival.length < Pace.moment, gaps: samples)
+    }
+
+    @inline(always) private mutating func observeStep(_ arrival: Arrival, in group: inout GroupLateness) {
         contract.noteDelivery(arrival)
         let isPartOfBatch = arrival.length < pace.interval / 2
         if !isPartOfBatch { sharedSilences = 0 }
@@ -72,14 +87,14 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     package mutating func skip(_ arrival: Arrival) {
-        contract.noteStep(isMoment: arrival.length < Pace.moment)
+        contract.noteStep(isMoment: arrival.length < Pace.moment, gaps: samples)
         pace.restartSchedule()
     }
 
     package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupLateness) {
         // A network that fails does not make a sender miss its own times.
         if !arrival.isSentOnSchedule { contract.noteDelivery(arrival) }
-        guard pace.isKnown, !contract.isStarting else { return }
+        guard pace.isKnown, !contract.isInFirstStep else { return }
         if sharedSilences == Self.maxSharedSilences {
             learn(arrival, in: &group)
         } else {
@@ -108,6 +123,7 @@ package struct AdaptiveModel: ArrivalModel {
         histogram = histogram.continued(byGaps: gaps, age: samples)
         samples += gaps
         pace.assumeUsualScale()
+        if gaps > 0, !contract.isInFirstStep { contract.noteStep(isMoment: false, gaps: samples) }
     }
 
     // MARK: φ

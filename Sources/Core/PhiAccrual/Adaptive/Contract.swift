@@ -10,7 +10,8 @@ import PhiBinaryCoding
 /// - A freeze beyond the maximum timeout is suspected each time, because the maximum is counted in the interval that the node has proven.
 /// - A node *falls short* if it delivers less than a quarter of what it announces, and of what it once delivered. Nothing that was
 ///   learned then lengthens its timeouts. So its silences are suspected, and the usual rules make an incident of them.
-/// - Without an announced interval, the first step of each life has the allowance of a start.
+/// - Without an announced interval, the first step of each life has the allowance of a start. A new node keeps that allowance until
+///   its heartbeats span ten seconds or five gaps, because its first heartbeats may be trials by hand.
 /// - Once a node has kept one pace for 300 heartbeats and for an hour, nothing from before lifts its timeout above the maximum for that pace.
 ///
 /// The last rule holds for every policy, and the others for those that `TimeoutRule.isUnderContract` names. A stated maximum still wins.
@@ -23,7 +24,7 @@ struct Contract: Sendable {
     /// The shortest interval that the node has kept for a whole round, but at least the announced one; 0 before the first round.
     private(set) var proven = TimeSpan.zero
     private var longestOfRound = ShortTimeSpan.zero
-    /// How far the present round has come. It ends at `.max`.
+    /// How far the present round has come. It ends at `.max`. A node without an announcement has only one round, its `trialTime`.
     private var progress: UInt16 = 0
     /// One bit for each of the last gaps, which is set if heartbeats were lost in it.
     private var losses: UInt8 = 0
@@ -50,6 +51,8 @@ struct Contract: Sendable {
         /// A second heartbeat has followed the first one at once, so the first step is still to come.
         case startingAfterReport = 2
         case fallingShort = 3
+        /// The first step is over, but the node's heartbeats may still be trials.
+        case onTrial = 4
     }
 
     /// A node falls short if its mean gap is more than this many proven intervals.
@@ -60,10 +63,18 @@ struct Contract: Sendable {
     private static let weightOfLost: Float = 0.1
     /// The least number of gaps in a round.
     private static let round: Float = 16
+    /// The heartbeats of a new node may be trials until they span this time, or this many gaps.
+    private static var trialTime: TimeSpan { .seconds(10) }
+    static let trialGaps = 5
 
     // MARK: What follows for timeouts
 
-    @inline(__always) var isStarting: Bool { standing == .starting || standing == .startingAfterReport }
+    /// Whether the node has the allowance of a start.
+    @inline(__always) var isStarting: Bool { standing != .running && standing != .fallingShort }
+    @inline(__always) var isInFirstStep: Bool { standing == .starting || standing == .startingAfterReport }
+    /// Whether the node's heartbeats so far may have been trials, which say nothing about its pace.
+    /// - Parameter gaps: The number of gaps that the model has learned from.
+    func mayBeTrials(gaps: Int) -> Bool { isStarting && gaps < Self.trialGaps && progress < .max }
     @inline(__always) var fallsShort: Bool { standing == .fallingShort }
     /// Whether heartbeats were lost in several of the last eight gaps.
     var isLossy: Bool { losses.nonzeroBitCount > 1 }
@@ -104,11 +115,20 @@ struct Contract: Sendable {
     }
 
     /// A gap has ended, with or without a known cause.
-    /// - Parameter isMoment: Whether it was too short to be a step of work.
-    @inline(__always) mutating func noteStep(isMoment: Bool) {
+    /// - Parameters:
+    ///   - isMoment: Whether it was too short to be a step of work.
+    ///   - gaps: The number of gaps that the model has learned from.
+    @inline(__always) mutating func noteStep(isMoment: Bool, gaps: Int) {
         guard isStarting else { return }
-        standing = standing == .starting && isMoment ? .startingAfterReport : .running
+        if standing == .starting, isMoment {
+            standing = .startingAfterReport
+        } else {
+            standing = mayBeTrials(gaps: gaps) ? .onTrial : .running
+        }
     }
+
+    /// A gap without a known cause has ended while the node's heartbeats may be trials.
+    mutating func continueTrial(with gap: TimeSpan) { advanceRound(by: min(1, gap / Self.trialTime)) }
 
     /// A gap has ended that may be the node's own doing: it had no pause, restart, or trouble of the detector.
     @inline(__always) mutating func noteDelivery(_ arrival: Arrival) {
@@ -144,8 +164,7 @@ struct Contract: Sendable {
         longestOfRound = ShortTimeSpan(max(gap, longestOfRound.value))
         // Short gaps count only in part, so that a burst or a queue that drains proves nothing.
         let wholeGap = max(announced / Pace.tolerance, proven / Self.slowest)
-        let share = min(1, gap / wholeGap) / Self.round
-        progress = UInt16(clamping: Int(progress) + Int((share * Float(UInt16.max)).rounded(.up)))
+        advanceRound(by: min(1, gap / wholeGap) / Self.round)
         guard progress == .max else { return }
         let longest = longestOfRound.value
         if longest <= Pace.tolerance * announced {
@@ -155,6 +174,11 @@ struct Contract: Sendable {
         }
         longestOfRound = .zero
         progress = 0
+    }
+
+    /// - Parameter share: Of a whole round, from 0 to 1.
+    private mutating func advanceRound(by share: Float) {
+        progress = UInt16(clamping: Int(progress) + Int((share * Float(UInt16.max)).rounded(.up)))
     }
 }
 

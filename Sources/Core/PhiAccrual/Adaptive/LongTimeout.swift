@@ -7,7 +7,7 @@ package struct LongTimeout: Hashable, Sendable {
         case longGaps(count: Int, among: Int)
         case batches(period: Nanoseconds)
         case regularStall
-        /// The node is in its first step, and announces no interval.
+        /// The node has just started, and announces no interval.
         case start
         /// The detector itself is late in reading heartbeats.
         case slowDetector

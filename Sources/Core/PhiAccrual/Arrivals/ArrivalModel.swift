@@ -103,7 +103,7 @@ package enum TimeoutBasis: UInt8, Hashable, Sendable {
     case maximum = 2
     /// A stall that the node has regularly.
     case regularStall = 4
-    /// The allowance for the first step of a node that announces no interval.
+    /// The allowance for the start of a node that announces no interval.
     case start = 6
     /// The minimum alone, because the node delivers only a small part of the heartbeats that it announces.
     case shortfall = 7

@@ -6,6 +6,8 @@ package struct ReplayedHeartbeat: Sendable {
     package var thresholdPhi: Double?
     package var previousDeadline: Instant?
     package var deadline: Instant?
+    /// Whether `deadline` is the allowance of a new node's start, and so no estimate.
+    package var isStarting = false
 }
 
 extension Detector {
@@ -21,6 +23,10 @@ extension Detector {
         guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
         guard let slot = known ?? nodes.slot(of: heartbeat.key) else { return replayed }
         replayed.deadline = clocks.shownDeadline(slot, level, in: nodes)
+        // The grounds take long, and only a node without an announcement has such an allowance.
+        if heartbeat.announcedInterval == 0, nodes.models.history(slot).samples < Contract.trialGaps {
+            replayed.isStarting = nodes.grounds(slot, level).basis == .start
+        }
         return replayed
     }
 

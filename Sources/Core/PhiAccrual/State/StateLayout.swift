@@ -38,7 +38,7 @@ package enum StateLayout {
     /// Version 15, of program version 0.8.0: the carriers of nodes, and their holds.
     static let carriers: UInt32 = 15
     /// Version 16: a node knows whether its carrier is silent, and a carrier knows what it has declared. A suspected node knows
-    /// whether it is heard again.
+    /// whether it is heard again. The first heartbeats of a node may be trials.
     static let silentCarriers: UInt32 = 16
     package static let current = silentCarriers
 

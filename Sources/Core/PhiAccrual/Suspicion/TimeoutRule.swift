@@ -150,7 +150,7 @@ package struct TimeoutRule: Hashable, Sendable {
     }
 
     /// The timeout of a node whose interval is not known; nil if it depends on the interval.
-    /// - Parameter isStarting: Whether the node is in its first step, whose allowance a stated maximum limits.
+    /// - Parameter isStarting: Whether the node has the allowance of a start, which a stated maximum limits.
     func timeoutWithoutInterval(isStarting: Bool) -> Nanoseconds? {
         if case .timeout(.time(let time)) = rule { return time }
         guard isStarting, shortestMaximum == 0, case .time(let time) = maximum.notation else { return nil }

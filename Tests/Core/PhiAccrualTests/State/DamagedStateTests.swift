@@ -39,7 +39,7 @@ import Testing
         }
     }
     @Test func `if a case does not exist`() throws {
-        try expectRefusal(of: Contract(), with: [4], at: 17)  // standing
+        try expectRefusal(of: Contract(), with: [5], at: 17)  // standing
     }
 
     /// - Parameter change: Makes the hold invalid.
