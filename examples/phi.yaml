@@ -33,6 +33,7 @@ retention: 24h
 hold: {share: 0.5, min_excess: 3, max_duration: 30s}
 
 # A node whose connection closed has two of its intervals to be heard again, and at least a second.
+# A duration below a second, such as 300ms, is exact.
 on_close: 2x
 
 # Five suspicions in ten minutes: trusted again after a minute without one.

@@ -12,6 +12,7 @@ package struct PolicyRisks: Sendable {
     private let phi: Double?
     /// Whether the policy is a plain `phi=`, which has no minimum.
     private let lacksMinimum: Bool
+    private let policy: Policy
     private let level: Int
     private let formerPolicies: PolicyTable
     private var unexamined: ArraySlice<(key: NodeKey, timeout: Int64?)>
@@ -21,11 +22,14 @@ package struct PolicyRisks: Sendable {
     private var hasLoweredMinimum = false
     /// The nodes whose timeout is less than two intervals.
     private var tight = NodeList()
+    /// Among the nodes that were examined, in nanoseconds.
+    private var longestInterval: Int64?
 
     /// - Parameter detector: With the former policies.
     package init(of policy: Policy, atLevel level: Int, replacing detector: Detector) {
         phi = detector.model.isAdaptive ? policy.phi : nil
         lacksMinimum = phi.map(Policy.Rule.phi) == policy.rule && policy.after == nil
+        self.policy = policy
         self.level = level
         formerPolicies = detector.policies
         unexamined = detector.inspector.allTimeouts(atLevel: level)[...]
@@ -39,6 +43,7 @@ package struct PolicyRisks: Sendable {
             guard let (node, timeout, interval) = detector.inspector.timing(of: key, level: level), isCounted(node)
             else { continue }
             formerTimeouts.add(NodeTimeout(timeout: formerTimeout))
+            longestInterval = max(interval, longestInterval ?? 0)
             let former = formerPolicies.effectivePolicy(node, level: level).policy
             let present = detector.policies.effectivePolicy(node, level: level).policy
             guard former != present else { continue }
@@ -52,7 +57,16 @@ package struct PolicyRisks: Sendable {
         unexamined = unexamined.dropFirst(count)
     }
 
+    /// Whether the stated maximum timeout ends before the next heartbeat of some node.
+    package var endsBetweenHeartbeats: Bool { policy.endsBetweenHeartbeats(interval: longestInterval) }
+
     package var warnings: [String] {
+        let ofMaximum = policy.warning(level: formerPolicies.levels[level].name, interval: longestInterval)
+        return (ofMaximum.map { [$0] } ?? []) + warningsOfChange
+    }
+
+    /// Without the warning about a short maximum timeout, which the answer to `tune` has already.
+    package var warningsOfChange: [String] {
         var warnings: [String] = []
         if !shortened.isEmpty {
             let reason = hasLoweredMinimum ? ", because a minimum in seconds replaces the one in intervals" : ""

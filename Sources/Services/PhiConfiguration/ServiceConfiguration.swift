@@ -76,8 +76,8 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package struct Suspicion: Hashable, Sendable {
         /// When a mass silence holds back suspicions; nil never does.
         package var hold: HoldRule? = HoldRule()
-        /// How long a node may take to be heard again after its connection closed, at least a second; `never`: a closed
-        /// connection has no consequences.
+        /// How long a node may take to be heard again after its connection closed; `never`: a closed connection has no
+        /// consequences.
         package var onClose = TimeoutBound.intervals(2)
         package var recovery = RecoveryRule()
         /// How many other agents must agree with a suspicion. It has no key: only `phi gossip` has agents to ask.

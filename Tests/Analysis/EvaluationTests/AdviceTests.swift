@@ -115,7 +115,7 @@ extension PolicyTable {
 @Suite struct `A new policy` {
     @Test(arguments: [
         ("after=7s", "shortens the timeout of g/n1, because"), ("timeout=2s", "shortens the timeout of g/n0, g/n1"),
-        ("after=100s", nil),
+        ("after=100s", nil), ("within=20s", "must send more often"),
         ("phi=8", "--detector akka"), ("phi=3", "one lost heartbeat"), ("phi=3,after=3.2x", nil),
     ])
     func `gets a warning exactly if it may surprise`(setting: String, warning: String?) throws {

@@ -29,11 +29,16 @@ import Testing
         #expect(sentence.hasSuffix("; a killed process is suspected after 2 intervals"))
     }
 
-    @Test func `says that a killed process is suspected after a second at the earliest`() throws {
-        for (value, time) in [("500ms", "1s"), ("0.5x", "1 intervals"), ("3s", "3s")] {
+    @Test func `says when a killed process is suspected`() throws {
+        for (value, time) in [("500ms", "500ms"), ("0.5x", "1 intervals"), ("3s", "3s")] {
             let sentence = try read("on_close: \(value)").configuration.timeoutForecast.first
             #expect(sentence?.hasSuffix("; a killed process is suspected after \(time)") == true)
         }
+    }
+    @Test func `says that a timeout of at most one interval cannot work`() throws {
+        let forecast = try read("levels: {suspect: timeout=1s}").configuration.timeoutForecast
+        #expect(
+            forecast.last?.hasPrefix("for a node that sends every second, timeout=1s of level suspect cannot") == true)
     }
     @Test func `says when a maximum timeout decides, and when it is too short`() throws {
         let forecast = try read("levels: {late: 'mistakes=1/1d,within=1.5x', gone: phi=12}").configuration

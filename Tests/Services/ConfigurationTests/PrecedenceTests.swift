@@ -141,6 +141,18 @@ import Testing
             ])
     }
 
+    @Test func `warns about an on_close in which a living node cannot connect again`() throws {
+        let warnings = try read("on_close: 249ms\ngroups: {a: {on_close: 1ms}, b: {on_close: 250ms}}").warnings
+        #expect(warnings.map { $0.prefix { $0 != "," } } == ["on_close is 249ms", "on_close of group a is 1ms"])
+        for value in ["250ms", "0.1x", "off"] { #expect(try read("on_close: \(value)").warnings == []) }
+    }
+
+    @Test func `warns about a timeout of at most the configured interval`() throws {
+        let group = "groups: {a: {interval: 1s, levels: {suspect: within=500ms}}, b: {levels: {suspect: within=500ms}}}"
+        let warnings = try read(group).warnings
+        #expect(warnings.count == 1 && warnings[0].hasSuffix("'phi beat --every 150ms'"))
+    }
+
     @Test func `warns about maximum timeouts below two intervals`() throws {
         let file =
             "levels: {suspect: 'mistakes=1/1d,within=1.5x', evict: 'mistakes=1/365d'}\ngroups: {edge: {levels: {evict: 'phi=8,within=1.8x'}}}"

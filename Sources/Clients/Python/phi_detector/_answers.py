@@ -111,6 +111,7 @@ class Explanation(TypedDict, total=False):
     pause: Pause
     discarded: dict[str, Any]
     curve: list[dict[str, float]]
+    detection: dict[str, float]
 
 
 class Incidents(TypedDict, total=False):

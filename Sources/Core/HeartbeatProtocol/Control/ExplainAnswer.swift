@@ -133,6 +133,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var isElsewhere: Bool?
     /// φ at evenly spaced silences, from 0 to beyond the first level's timeout; nil for a node without φ.
     package var curve: [CurvePoint]?
+    /// Nil unless the node sends heartbeats itself, and is neither suspected, paused, nor held.
+    package var detection: DetectionOutlook?
     /// Nil if the node is down already, or cannot alert at present.
     package var alert: AlertOutlook?
 
@@ -153,6 +155,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes, curve, address, target, alert
         case probes
         case isElsewhere = "elsewhere"
+        case detection
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
     }

@@ -48,17 +48,22 @@ package struct TuningEffect: Codable, Hashable, Sendable {
     /// Both sides of the trade, such as "no suspicions instead of 8, and no alerts instead of 5. A silent crash is found 35 s after
     /// the last heartbeat instead of 15 s."
     package var comparison: String {
-        var text = Self.compare(after.suspicions, with: before.suspicions, "suspicion")
-        if let old = before.alerts, let new = after.alerts, old + new > 0 {
-            text += ", and " + Self.compare(new, with: old, "alert")
-        }
-        text += isEstimate ? " (estimated)." : "."
+        let text = comparisonOfCounts
         guard let old = before.timeoutSeconds?.formattedDuration, let new = after.timeoutSeconds?.formattedDuration
         else {
             return text
         }
         return
             "\(text) A silent crash is found \(new) after the last heartbeat\(new == old ? ", as now" : " instead of \(old)")."
+    }
+
+    /// The first sentence of `comparison`.
+    var comparisonOfCounts: String {
+        var text = Self.compare(after.suspicions, with: before.suspicions, "suspicion")
+        if let old = before.alerts, let new = after.alerts, old + new > 0 {
+            text += ", and " + Self.compare(new, with: old, "alert")
+        }
+        return text + (isEstimate ? " (estimated)." : ".")
     }
 
     private static func compare(_ new: Int, with old: Int, _ noun: String) -> String {

@@ -66,6 +66,8 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
     package var afterDay: TimeoutRange?
     /// The same in words.
     package var outlook: String?
+    /// Whether the proposed timeout is no longer than an interval, and so no time to find a crash. It is not sent.
+    package var endsBetweenHeartbeats = false
 
     package init(
         level: String, before: Outcome, after: Outcome, closingMistakes: Int? = nil, seconds: Double, nodes: Int
@@ -85,7 +87,8 @@ extension WhatIfAnswer {
 
     package mutating func conclude(_ effect: TuningEffect) {
         self.effect = effect
-        summary = "In the last \(effect.seconds.formattedDuration): \(effect.comparison)"
+        let comparison = endsBetweenHeartbeats ? effect.comparisonOfCounts : effect.comparison
+        summary = "In the last \(effect.seconds.formattedDuration): \(comparison)"
     }
 
     package var sentences: [String] {

@@ -12,7 +12,8 @@ extension ExplainAnswer {
             return [verdict, "This detector has no heartbeats of \(subject), and shows the verdict of its cluster."]
         }
         if let job, let at { return [verdict] + job.sentences(about: subject, at: at) }
-        return ["\(verdict) \(heard)", decision, levels.first?.timeoutReason].compactMap(\.self)
+        return ["\(verdict) \(heard)", decision, levels.first?.timeoutReason, detection?.sentence].compactMap(\.self)
+            + levels.compactMap(\.warningOfShortTimeout)
     }
 
     package var details: [String] {

@@ -49,6 +49,12 @@ extension Detector {
         return clocks.shownDeadline(slot, level, in: nodes)
     }
 
+    /// How long the node would have to be heard again if its own connection closed now; nil if that would be no evidence.
+    package func graceOfClosing(of key: NodeKey, at now: Instant) -> Duration? {
+        guard let slot = nodes.slot(of: key) else { return nil }
+        return closings.grace(of: slot, in: nodes, clocks: clocks, at: now)
+    }
+
     /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.
     package func isSilenceExempt(of key: NodeKey, at now: Instant) -> Bool {
         guard let slot = nodes.slot(of: key) else { return false }

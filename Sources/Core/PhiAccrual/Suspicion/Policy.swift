@@ -147,25 +147,6 @@ package enum TimeoutBound: Hashable, Sendable {
     package static let maxIntervals = 1e6
 }
 
-extension Policy {
-    /// A sentence if the stated maximum timeout is shorter than two intervals; nil if it is not, or if that is not known.
-    /// - Parameter interval: Interval of a node, in nanoseconds. Without it, only a multiple of the interval can be judged.
-    package func warning(level: String, interval: Int64?) -> String? {
-        let within = bounds.within
-        let isShort =
-            switch within {
-            case .intervals(let intervals)?: intervals < 2
-            case .time(let time)?: interval.map { time < $0.addingSaturated($0) } ?? false
-            case .never?, nil: false
-            }
-        guard isShort, let within else { return nil }
-        let bound = self.within == nil ? description : "within=\(within)"
-        return
-            "\(bound) of level \(level) is shorter than two intervals: one lost heartbeat is enough for a suspicion, "
-            + "and mass silence may be recognised too late"
-    }
-}
-
 /// A policy that is invalid or not supported, with the reason.
 public struct InvalidPolicy: Error, Hashable, Sendable, CustomStringConvertible {
     /// The policy as it was given.

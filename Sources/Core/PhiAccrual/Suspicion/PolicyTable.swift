@@ -71,10 +71,18 @@ package struct PolicyTable: Hashable, Sendable {
         return nil
     }
 
-    /// Sentences about stated maximum timeouts that are shorter than two intervals of any node.
-    package var warnings: [String] {
+    /// Sentences about stated maximum timeouts that are shorter than two intervals: those of any node, or the configured ones.
+    package func warnings(under rules: RuleTable) -> [String] {
         let configured = levels.indices.map { Entry(level: $0, policy: levels[$0].policy, origin: levels[$0].origin) }
-        return (configured + entries).compactMap { $0.policy.warning(level: levels[$0.level].name, interval: nil) }
+        return (configured + entries).compactMap { entry in
+            let interval =
+                switch entry.origin.scope {
+                case .everyone: rules.all.interval
+                case .group(let name): rules[name].interval
+                case .node(let node): rules[node.group].interval
+                }
+            return entry.policy.warning(level: levels[entry.level].name, interval: interval)
+        }
     }
 
     /// Maximum number of groups and nodes with their own policies.

@@ -17,17 +17,22 @@ extension ServiceConfiguration {
             "level \(levels[0].name): a new node is suspected after \(timeout[0]) intervals of silence; after 100 "
                 + "heartbeats, the timeout is \(timeout[1]) intervals, and after 10,000 about \(timeout[2])"
         ]
-        // Closings are never decisive within a second, which is one interval here.
+        // A multiple gives at least a second, which is one interval here.
         switch suspicion.onClose {
         case .intervals(let intervals):
             sentences[0] += "; a killed process is suspected after \(max(1, intervals).inTenths) intervals"
-        case .time(let time):
-            let shortest = TimeoutBound.time(max(time, 1_000_000_000))
-            sentences[0] += "; a killed process is suspected after \(shortest)"
+        case .time: sentences[0] += "; a killed process is suspected after \(suspicion.onClose)"
         case .never: break
         }
         let complete = TimeoutRule.completePolicies(policies)
         for (index, level) in levels.enumerated() {
+            let second: Int64 = 1_000_000_000
+            if level.policy.endsBetweenHeartbeats(interval: second),
+                let warning = level.policy.warning(level: level.name, interval: second)
+            {
+                sentences.append("for a node that sends every second, \(warning)")
+                continue
+            }
             guard let maximum = complete[index].within else { continue }
             if let phi = level.policy.phi, maximum.isReached(by: timeouts[2][index]) {
                 sentences.append(

@@ -75,6 +75,12 @@ struct Connections {
     /// Whether the node is known to use this connection. Most announcements say nothing new.
     func isKnown(_ key: NodeKey, at id: ConnectionID) -> Bool { places[key.rawValue] == id.number }
 
+    /// Whether the node is known to use a connection that has carried no other node.
+    func hasOwnConnection(_ key: NodeKey) -> Bool {
+        guard let number = places[key.rawValue] else { return false }
+        return connections[ConnectionID(number: number)]?.isShared == false
+    }
+
     /// The nodes that are known to use a connection.
     func nodes(at id: ConnectionID) -> Set<NodeKey> { connections[id]?.nodes ?? [] }
 

@@ -73,6 +73,8 @@ struct HeartbeatIntake: ~Copyable {
     /// The node has got labels from elsewhere, so its next announcement is news even if it equals the last one.
     mutating func readNextAnnouncement(of key: NodeKey) { present.readNextAnnouncement(of: key) }
 
+    func hasOwnConnection(_ key: NodeKey) -> Bool { connections.table.hasOwnConnection(key) }
+
     /// Drops what it keeps of a node that the detector has forgotten.
     mutating func forget(_ key: NodeKey) {
         present.forget(key)

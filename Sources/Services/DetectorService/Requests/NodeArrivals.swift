@@ -29,8 +29,8 @@ struct ArrivalsRequest: Sendable {
 extension ArrivalsRequest {
     /// Follows the node. If it was not followed, a replay finds its earlier gaps first.
     func answer(
-        _ fleet: inout WatchedFleet, _ recording: LoopRecording, on thread: BackgroundThread,
-        _ links: ServiceLinks, at now: Instant
+        _ fleet: inout WatchedFleet, _ intake: borrowing HeartbeatIntake, _ recording: LoopRecording,
+        on thread: BackgroundThread, _ links: ServiceLinks, at now: Instant
     ) throws(ControlError) {
         let isDown = links.downNodes.keys.contains(NodeKey(of: node))
         if let explanation = fleet.explain(foreign: node, at: now) {
@@ -59,7 +59,8 @@ extension ArrivalsRequest {
             fleet.detector.phi(of: key, at: (status.lastArrival ?? now) + .nanoseconds(Int64(saturating: $0 * 1e9)))
         }
         let arrivals = NodeArrivals(
-            explanation: fleet.explain(status, at: now), model: recording.session.detector, gaps: gaps,
+            explanation: fleet.explain(status, hasOwnConnection: intake.hasOwnConnection(key), at: now),
+            model: recording.session.detector, gaps: gaps,
             histogram: histogram,
             hasEarlierGaps: fleet.recorded.recent != nil, isDown: isDown)
         finish(arrivals, links)

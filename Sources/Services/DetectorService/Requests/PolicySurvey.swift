@@ -105,7 +105,7 @@ struct PolicySurvey: Sendable {
         let summary = timeouts[Place(level: level, origin: policy.origin)] ?? TimeoutSummary()
         var answer = TuneAnswer(
             level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary,
-            afterDay: afterDay.knownRange, risks: risks?.warnings ?? []
+            afterDay: afterDay.knownRange, risks: risks?.warningsOfChange ?? []
         )
         answer.before = risks?.formerTimeouts.knownRange
         answer.undo = undo

@@ -68,7 +68,7 @@ struct RequestHandler {
             survey.downNodes = links.downNodes.keys
             longRequests.append(survey)
         case .arrivals(let request):
-            do { try request.answer(&fleet, recording, on: arrivalsThread, links, at: now) } catch {
+            do { try request.answer(&fleet, intake, recording, on: arrivalsThread, links, at: now) } catch {
                 request.deliver(.failure(error))
             }
         case .cluster(let requests, let replies):
@@ -115,7 +115,9 @@ struct RequestHandler {
             }
             return .nodes(NodesAnswer(nodes: [node], cursor: nil), to: sink)
         case .explain(let identity):
-            return .explanation(fleet.explain(try fleet.status(of: identity, at: now), at: now), of: identity, to: sink)
+            let status = try fleet.status(of: identity, at: now)
+            let answer = fleet.explain(status, hasOwnConnection: intake.hasOwnConnection(status.key), at: now)
+            return .explanation(answer, of: identity, to: sink)
         case .policies(nil): longRequests.survey(fleet.detector.policies, to: sink)
         case .policies(let identity?): return .answer(try fleet.policies(of: identity, at: now), to: sink)
         case .tune(let request): try tune(request, to: sink, &fleet, at: now)

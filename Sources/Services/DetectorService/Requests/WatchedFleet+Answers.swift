@@ -11,7 +11,8 @@ extension WatchedFleet {
         return status
     }
 
-    func explain(_ status: NodeStatus, at now: Instant) -> ExplainAnswer {
+    /// - Parameter hasOwnConnection: Whether the node is heard through a connection that has carried no other node.
+    func explain(_ status: NodeStatus, hasOwnConnection: Bool, at now: Instant) -> ExplainAnswer {
         let node = describe(status, at: now)
         var answer = ExplainAnswer(
             node: node, levels: levelStatuses(status, at: now), verdicts: [],
@@ -24,6 +25,10 @@ extension WatchedFleet {
         if status.job == nil { answer.address = status.identity.flatMap { addresses[$0]?.address } }
         answer.target = target(of: status)
         answer.probes = recentProbes(of: status)
+        if answer.target == nil, !answer.levels[0].endsBetweenHeartbeats {
+            let grace = hasOwnConnection ? detector.graceOfClosing(of: status.key, at: now) : nil
+            answer.detection = DetectionOutlook(of: status, grace: grace)
+        }
         answer.job = status.job.map(JobAnswer.init)
         if let group = status.identity?.group {
             answer.job?.remark(on: detector.configuration.rules[group].recovery, minTrusted: minTrusted[group])
@@ -124,5 +129,16 @@ extension NodeStatus.AtLevel {
     fileprivate func secondsLeft(at now: Instant) -> Double? {
         guard [.trusted, .learning, .new, .left].contains(state) else { return nil }
         return deadline.map { ($0 - now).nanoseconds.seconds }
+    }
+}
+
+extension DetectionOutlook {
+    /// Nil for a job, and for a node that is paused or in trouble already.
+    fileprivate init?(of status: NodeStatus, grace: Duration?) {
+        let first = status.levels[0]
+        guard status.job == nil, status.disconnectedAt == nil, first.state == .trusted || first.state == .learning,
+            let timeout = first.timeout
+        else { return nil }
+        self.init(timeout: timeout, grace: grace)
     }
 }

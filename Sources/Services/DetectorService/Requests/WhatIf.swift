@@ -62,6 +62,7 @@ struct WhatIf: Sendable {
                 + ($0.outlook(afterDay: answer.afterDay, under: answer.after.policy).map { " " + $0 } ?? "")
         }
         if risks?.warnings.isEmpty == false { answer.warnings = risks?.warnings }
+        answer.endsBetweenHeartbeats = risks?.endsBetweenHeartbeats == true
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
         if case .node = request.scope, let job = before.jobs.first {
             answer.job = job.job?.rule

@@ -24,7 +24,8 @@ extension ConfigurationKey {
         meaning: """
             How long a node may take to be heard again after its connection closed without a goodbye. After this \
             time, the first level suspects it. A multiple of its interval, a duration, or `off` (only its timeout \
-            counts). The time is at least 1s, and longer in groups whose nodes took longer to come back. Connections \
+            counts). A duration below 1s is exact, and one below 250ms gets a warning. Any other time is at least 1s, \
+            and longer in groups whose nodes took longer to come back. Connections \
             that several nodes share, and connections that close together, are ignored.
             """, default: "`2x`; `off` for baseline detectors")
 }
@@ -42,6 +43,23 @@ extension ReloadRule {
 }
 
 extension ServiceConfiguration {
+    /// Phi's senders connect again within 200 ms, and the closings of one address are counted for as long.
+    private static let shortestSafeGrace = Duration.milliseconds(250)
+
+    /// Sentences about maximum timeouts and values of `on_close` that are so short that living nodes will be suspected.
+    var timeoutWarnings: [String] {
+        func warning(_ key: String, _ value: TimeoutBound?) -> String? {
+            guard let value, let grace = value.exactGrace, grace < Self.shortestSafeGrace else { return nil }
+            return "\(key) is \(value), but a living node needs up to 250ms to connect again: "
+                + "a broken connection can be enough for a suspicion; use 300ms or more"
+        }
+        var ofClosings = [warning("on_close", suspicion.onClose)]
+        for (name, group) in groups.sorted(by: { $0.key < $1.key }) {
+            ofClosings.append(warning("on_close of group \(name.escapingControls)", group.onClose))
+        }
+        return policies.warnings(under: rules) + ofClosings.compactMap(\.self)
+    }
+
     fileprivate var onCloseComment: String? {
         guard levels.count == 1, suspicion.onClose != .never else { return nil }
         return "on_close applies to \(levels[0].name), the only level"

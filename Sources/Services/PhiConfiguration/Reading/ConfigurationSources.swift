@@ -52,7 +52,7 @@ package struct ConfigurationSources: Sendable {
         builder.configuration.provenance.file = file.flatMap { LoadedFile(path: $0.name, contents: $0.contents) }
         return EffectiveConfiguration(
             builder,
-            warnings: warnings + builder.formerNameWarnings + builder.configuration.policies.warnings
+            warnings: warnings + builder.formerNameWarnings + builder.configuration.timeoutWarnings
                 + builder.configuration.limits.warnings + builder.configuration.incidentWarnings
                 + builder.configuration.notifyWarnings)
     }

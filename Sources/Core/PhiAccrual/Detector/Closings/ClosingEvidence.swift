@@ -3,7 +3,8 @@
 /// The kernel closes the connections of a killed process at once, long before a timeout would end. But connections of living nodes
 /// close too. So a closing is no evidence if another cause is as likely: the detector did not receive normally, the connection
 /// belonged to several nodes, or many connections closed at once. Otherwise the node gets a short grace to connect again.
-/// Each grace is at least as long as the time in which closings are counted, so the first of many can still be taken back.
+/// A usual grace is at least as long as the time in which closings are counted, so the first of many can still be taken back.
+/// An *exact* grace is shorter, because the user has stated it so. It relies on the node to repeat its heartbeat on a new connection.
 ///
 /// These filters protect a verdict that comes within seconds. A node that is silent for its whole timeout needs no such protection.
 /// Its suspicion therefore reports every closing as evidence, except that of a carrier: see `graceLeft`.
@@ -73,7 +74,6 @@ struct ClosingEvidence: Sendable {
         if let peer = connection.peer, let others = recent.add(peer: peer, slot: candidate, at: now.nanoseconds) {
             decision.explained += others
         } else if let candidate, let length = grace(of: candidate, in: nodes, clocks: clocks, at: now) {
-            assert(length.nanoseconds >= ClosingWindow.length, "a grace can be taken back")
             decision.grace = (candidate, length)
         }
         return decision
@@ -87,11 +87,10 @@ struct ClosingEvidence: Sendable {
     }
 
     /// How long the node may take to be heard again; nil if its closed connection is no evidence.
-    private func grace(of slot: Int, in nodes: NodeTable, clocks: SilenceClocks, at now: Instant)
-        -> Duration?
-    {
+    func grace(of slot: Int, in nodes: NodeTable, clocks: SilenceClocks, at now: Instant) -> Duration? {
         let interval = nodes.ownInterval(slot)
         guard interval != nil || nodes[slot].sendsHeartbeats else { return nil }
+        if let exact = nodes.rules(slot).onClose.exactGrace { return exact }
         var stated = SelfObservation.reconnectionTime
         switch nodes.rules(slot).onClose {
         case .time(let time): stated = .nanoseconds(time)
@@ -118,12 +117,12 @@ struct ClosingEvidence: Sendable {
 
     // MARK: Returns
 
-    /// A node repeats its newest heartbeat on a new connection. If its interval is unknown, the next one may be minutes away.
+    /// A node repeats its newest heartbeat on a new connection. Its next heartbeat may come only after the grace, if that grace is
+    /// exact or the node's interval is unknown.
     /// - Returns: Whether the repetition therefore ends the grace.
     func acceptRepetition(_ slot: Int, in nodes: inout NodeTable) -> Bool {
-        guard nodes[slot].flags.contains(.closed), nodes.ownInterval(slot) == nil,
-            !nodes[slot].state.isSuspectedAnywhere
-        else { return false }
+        guard nodes[slot].flags.contains(.closed), !nodes[slot].state.isSuspectedAnywhere else { return false }
+        guard nodes.rules(slot).onClose.exactGrace != nil || nodes.ownInterval(slot) == nil else { return false }
         nodes[slot].flags.remove(.closed)
         nodes.coldStates[slot].disconnectedAt = nil
         return true
@@ -160,6 +159,15 @@ struct ClosingEvidence: Sendable {
         recent.insert(window, of: scope)
         guard window.areMany else { return nil }
         return wereMany ? [] : window.closings.map { Int($0.slot) }
+    }
+}
+
+extension TimeoutBound {
+    /// The grace of a closed connection, if this value of `on_close` is a duration below a second. No minimum and no learning
+    /// lengthens such a grace.
+    package var exactGrace: Duration? {
+        guard case .time(let time) = self, .nanoseconds(time) < ClosingEvidence.minGrace else { return nil }
+        return .nanoseconds(time)
     }
 }
 

@@ -21,10 +21,11 @@ import Testing
     }
     @Test(
         arguments: [
-            (.intervals(0.5), .seconds(1)), (.time(.milliseconds(10)), .seconds(1)), (.time(.seconds(3)), .seconds(3)),
+            (.intervals(0.5), .seconds(1)), (.time(.milliseconds(10)), .milliseconds(10)),
+            (.time(.seconds(3)), .seconds(3)),
             (.intervals(7), .seconds(7)),
         ] as [(TimeoutBound, Int64)])
-    func `has as long as is stated, and at least a second`(onClose: TimeoutBound, grace: Int64) {
+    func `has as long as is stated, and at least a second under a multiple`(onClose: TimeoutBound, grace: Int64) {
         var nodes = ConnectedNodes(["0"], onClose: onClose)
         nodes.close("0", at: nodes.now)
         #expect(nodes.watch.deadline("0") == nodes.now + grace)
