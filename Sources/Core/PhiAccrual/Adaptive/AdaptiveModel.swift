@@ -44,11 +44,9 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     @inline(never) private mutating func observeAtStart(_ arrival: Arrival, in group: inout GroupLateness) {
-        if contract.mayBeTrials(gaps: samples) {
-            contract.continueTrial(with: arrival.length)
-            // The work begins with a much longer gap than the trials had. That gap replaces their pace.
-            if pace.isKnown, arrival.length >= Pace.moment, pace.isLong(arrival.lengthPerStep) { pace = Pace() }
-        }
+        let mayBeTrials = contract.mayBeTrials(gaps: samples)
+        let beginsWork = mayBeTrials && pace.isFarTooQuick(for: arrival)
+        if mayBeTrials { contract.continueTrial(with: arrival.length) }
         // The first step of a life includes the time to load. It gives an interval to a node that has none, and is no lateness.
         if !pace.isKnown {
             pace.observe(arrival, announced: contract.announced, isForeseen: false)
@@ -58,6 +56,8 @@ package struct AdaptiveModel: ArrivalModel {
         } else {
             observeStep(arrival, in: &group)
         }
+        // The pace of trials says nothing about the work that follows them.
+        if beginsWork { pace = Pace(firstStep: arrival) }
         contract.noteStep(isMoment: arrival.length < Pace.moment, gaps: samples)
     }
 

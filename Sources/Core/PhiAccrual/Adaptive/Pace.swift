@@ -71,6 +71,11 @@ struct Pace: Sendable {
 
     func isLong(_ gap: TimeSpan) -> Bool { gap > Self.longGap * interval }
 
+    /// Whether a step of work is so much longer than the mean that the mean would follow it only in part.
+    func isFarTooQuick(for arrival: Arrival) -> Bool {
+        isKnown && arrival.length >= Self.moment && arrival.lengthPerStep > Self.maxSurprise * mean
+    }
+
     /// How many scales after the interval a gap ended.
     ///
     /// An outage is counted in intervals. In a wide scale, it would look like a delay that is worth waiting for.
@@ -96,6 +101,8 @@ struct Pace: Sendable {
         self.weight = weight
         setMean(interval, announced: .zero)
     }
+
+    init(firstStep arrival: Arrival) { self.init(interval: arrival.lengthPerStep, peak: arrival.length, weight: 1) }
 
     /// A pace that was learned before. The mean is used only if it confirms the interval.
     init(interval: TimeSpan, mean: TimeSpan, peak: TimeSpan, hasBatches: Bool, weight: UInt16) {
@@ -129,7 +136,7 @@ struct Pace: Sendable {
     private mutating func observeFirst(_ arrival: Arrival) {
         peak += arrival.length
         guard peak >= Self.moment else { return }
-        self = Pace(interval: arrival.lengthPerStep, peak: arrival.length, weight: 1)
+        self = Pace(firstStep: arrival)
     }
 
     @inline(always) private mutating func movePeak(towards gap: TimeSpan, isForeseen: Bool) {
