@@ -20,6 +20,13 @@ extension SystemTests.Soaks {
         try await runScript(of: .lossy)
     }
 
+    @Test(
+        Soak.failover.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(if: CutCable.isAllowed, "needs root"))
+    func `a load balancer drops a killed backend, and nodes outlast resets`() async throws {
+        try await runScript(of: .failover)
+    }
+
     @Test(Soak.metrics.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `HTTP serves Prometheus, and withstands hostile clients`() async throws { try await runScript(of: .metrics) }
 
