@@ -13,7 +13,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case cluster  // replaces the sender of a cluster; in full all three detectors, and etcd fails and fills up
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
-    case failover  // resets the connections of living nodes, and kills backends of a load balancer: 4 and 1, or 200 and 25
+    case failover  // resets connections of living nodes, and kills balanced backends: 4 and 1, or 200 and 25 times
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
     case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
