@@ -12,7 +12,9 @@ extension ExplainAnswer {
             return [verdict, "This detector has no heartbeats of \(subject), and shows the verdict of its cluster."]
         }
         if let job, let at { return [verdict] + job.sentences(about: subject, at: at) }
-        return ["\(verdict) \(heard)", host?.explanation, decision, levels.first?.timeoutReason].compactMap(\.self)
+        let ofTimeout = [decision, levels.first?.timeoutReason, detection?.sentence]
+        return (["\(verdict) \(heard)", host?.explanation] + ofTimeout).compactMap(\.self)
+            + levels.compactMap(\.warningOfShortTimeout)
     }
 
     package var details: [String] {

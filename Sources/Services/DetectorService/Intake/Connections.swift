@@ -78,6 +78,12 @@ struct Connections {
     /// The connection through which the node was last heard, if that is still open.
     func connection(of key: NodeKey) -> ConnectionID? { places[key.rawValue].map(ConnectionID.init(number:)) }
 
+    /// Whether the node is known to use a connection that has carried no other node.
+    func hasOwnConnection(_ key: NodeKey) -> Bool {
+        guard let number = places[key.rawValue] else { return false }
+        return connections[ConnectionID(number: number)]?.isShared == false
+    }
+
     /// The nodes that are known to use a connection.
     func nodes(at id: ConnectionID) -> Set<NodeKey> { connections[id]?.nodes ?? [] }
 
