@@ -19,7 +19,7 @@ extension WatchedFleet {
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
-        answer.curve = curve(of: status)
+        answer.curve = detector.curve(of: status)
         answer.failure = failure(of: status)
         // A job has no lasting connection.
         if status.job == nil { answer.address = status.identity.flatMap { addresses[$0]?.address } }
@@ -41,16 +41,6 @@ extension WatchedFleet {
             answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
         }
         return answer
-    }
-
-    private func curve(of status: NodeStatus) -> [ExplainAnswer.CurvePoint]? {
-        guard status.phi != nil, let timeout = status.levels[0].timeout, timeout > 0 else { return nil }
-        let stepsToTimeout = 40.0
-        return (0...55).compactMap { step in
-            let silence = Int64(saturating: Double(timeout) * Double(step) / stepsToTimeout)
-            let phi = detector.inspector.phi(of: status.key, after: silence)
-            return phi.map { ExplainAnswer.CurvePoint(silenceSeconds: silence.seconds, phi: $0) }
-        }
     }
 
     private func levelStatuses(_ status: NodeStatus, at now: Instant) -> [LevelPolicyStatus] {
@@ -116,6 +106,18 @@ extension WatchedFleet {
         var answer = PoliciesAnswer(levels: levelStatuses(status, at: now), overrides: overrides, node: identity)
         if status.levels[0].effectivePolicy.origin.source == .job { answer.job = status.job?.rule }
         return answer
+    }
+}
+
+extension Detector {
+    fileprivate func curve(of status: NodeStatus) -> [ExplainAnswer.CurvePoint]? {
+        guard status.phi != nil, let timeout = status.levels[0].timeout, timeout > 0 else { return nil }
+        let stepsToTimeout = 40.0
+        return (0...55).compactMap { step in
+            let silence = Int64(saturating: Double(timeout) * Double(step) / stepsToTimeout)
+            let phi = inspector.phi(of: status.key, after: silence)
+            return phi.map { ExplainAnswer.CurvePoint(silenceSeconds: silence.seconds, phi: $0) }
+        }
     }
 }
 
