@@ -1,7 +1,7 @@
 """A pause of alerts spares people, and hides no death from subscribers."""
 import json
 import signal
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from etcd import Etcd
@@ -62,7 +62,7 @@ def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run
     backend.kill()
     members.line('"lost"')
     until("a silenced incident", lambda: silenced(watcher) == ["shop/backend"], watcher.program)
-    lost = datetime.now(timezone.utc)
+    lost = datetime.now(UTC)
     assert "alerts of group shop are paused until" in watcher.phi("status", statuses=(1,))
     assert "alerts only" in watcher.phi("pause", "--list")
     assert "Its alerts are paused" in watcher.phi("explain", "shop/backend")
@@ -77,7 +77,7 @@ def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run
         (run.folder / "phi.yaml").write_text(SETTINGS % "alerts")
         watcher.program.send_signal(signal.SIGHUP)
         watcher.program.line("maintenance now lists")
-    watcher.phi("resume", "--group=shop", statuses=(0,))
+    assert json.loads(watcher.phi("resume", "--group=shop", "--json", statuses=(0,))) == {"nodes": 1}
     for file in files:
         incident = until(f"the page in {file}", lambda file=file: paged(run, file).get("shop/backend"), watcher.program)
         assert datetime.fromisoformat(incident["began"]) < lost

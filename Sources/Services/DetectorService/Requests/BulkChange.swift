@@ -33,6 +33,8 @@ struct BulkChange: Sendable {
     private var firstEnd: Instant?
     /// Whether it has changed the pause of the selection itself, which new nodes get.
     private var hasChangedSelection = false
+    /// The pauses of alerts before a `resume`. Only the plan has them, and that changes before the nodes are counted.
+    private var formerAlertPauses: [AlertPause] = []
 
     /// Nodes that one step examines: a millisecond or two, in which no deadline is handled.
     private static let nodesPerStep = 500
@@ -67,7 +69,9 @@ struct BulkChange: Sendable {
                 cursor = 0
                 return true
             }
-        case .resume where cursor == 0: hasChangedSelection = fleet.pauses.resume(selection, at: now)
+        case .resume where cursor == 0:
+            formerAlertPauses = fleet.pauses.alertPauses(at: now).filter { $0.target == .all(selection) }
+            hasChangedSelection = fleet.pauses.resume(selection, at: now)
         case .window where next == nil: fleet.pauses.completeWindows(of: selection)
         case .pause, .window, .follow, .resume, .forget, .release: break
         }
@@ -86,7 +90,7 @@ struct BulkChange: Sendable {
         switch action {
         case .pause(let request, _) where request.isAlertsOnly: break
         case .pause, .window, .follow: note(end: fleet.updatePause(of: node, at: now))
-        case .resume: return fleet.resume(node, at: now)
+        case .resume: return fleet.resume(node, at: now) || hadPausedAlerts(node, labels: fleet.labels[node])
         case .release(let shards) where shards.contains(key.firstByte): return false
         case .forget:
             if fleet.detector.status(of: key, at: now)?.isSending == true { sending += 1 }
@@ -110,11 +114,16 @@ struct BulkChange: Sendable {
             if let end = dropped.pausedUntil, end >= fleet.civilTime(of: planned) { return false }
             fallthrough
         case .pause: note(end: fleet.updatePause(of: node, dropped: dropped, at: now))
-        case .resume: return fleet.resume(node, dropped: dropped, at: now)
+        case .resume:
+            return fleet.resume(node, dropped: dropped, at: now) || hadPausedAlerts(node, labels: dropped.labels)
         case .forget: fleet.forget(unwatched: node, labels: dropped.labels, at: now)
         case .release: return false
         }
         return true
+    }
+
+    private func hadPausedAlerts(_ node: NodeIdentity, labels: [String: String]) -> Bool {
+        formerAlertPauses.contains { $0.covers(node, labels: labels) }
     }
 
     private mutating func note(end: Instant?) {
