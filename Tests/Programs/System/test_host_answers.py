@@ -3,6 +3,7 @@ import hashlib
 import json
 import signal
 import struct
+import subprocess
 import sys
 import time
 
@@ -163,6 +164,25 @@ def test_nothing_is_claimed_without_an_open_tcp_connection(run):
     nodes["frozen"].send_signal(signal.SIGSTOP)
     feed.line("host-answers")
     assert notices(feed) == [("frozen", "host-answers")]
+
+
+def test_a_gateway_is_not_said_to_hang_for_a_silent_device(run):
+    endpoint = f"tcp://127.0.0.1:{free_port()}"
+    watcher = detector(run, f"--heartbeats={endpoint}")
+    feed = follow(run, watcher)
+    gateway = run.start(run.phi, "beat", "--lines", "--group=sensors", "--every=500ms", "--to", endpoint, stdin=subprocess.PIPE)
+
+    def send_until(what, names, find):
+        def send():
+            gateway.stdin.write("".join(f"{name}\n" for name in names))
+            gateway.stdin.flush()
+            return find()
+        until(what, send, gateway)
+
+    send_until("trust in the device", ["cellar", "roof"], lambda: "cellar" in watcher.phi("status", "--state=trusted"))
+    send_until("the notice", ["roof"], lambda: notices(feed))
+    assert "Its program sends for several nodes" in feed.line("host-answers")
+    assert HANGS not in feed.log()
 
 
 def test_a_mass_failure_asks_a_hundred_connections(run):

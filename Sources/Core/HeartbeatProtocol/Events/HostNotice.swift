@@ -26,11 +26,15 @@ package struct HostNotice: Hashable, Sendable {
     /// Those of the node.
     package var labels: [String: String] = [:]
 
-    /// - Parameter address: The other end of the connection. The detector cannot know whether that is a proxy.
-    package init(about subject: Subject, address: String, answers: Bool) {
+    /// - Parameters:
+    ///   - address: The other end of the connection. The detector cannot know whether that is a proxy.
+    ///   - isShared: Whether the connection carries other nodes too. Its sender may then be a gateway that works.
+    package init(about subject: Subject, address: String, answers: Bool, isShared: Bool = false) {
         self.subject = subject
         let explanation =
             switch (subject, answers) {
+            case (.node, true) where isShared:
+                "\(address) still answers. Its program sends for several nodes, and either hangs or no longer hears this one."
             case (.node, true):
                 "\(address) still answers, so the process probably hangs, unless that address is a proxy."
             case (.carrier, true):

@@ -84,7 +84,9 @@ struct HostAsker {
             if let options = step.options { entry.connection.apply(options) }
             if let answers = step.answers {
                 for question in entry.questions where answers || !question.wasToldOfSilence {
-                    var notice = HostNotice(about: question.subject, address: entry.connection.peer, answers: answers)
+                    let isShared = question.key.map { !connections.hasOwnConnection($0) } ?? false
+                    var notice = HostNotice(
+                        about: question.subject, address: entry.connection.peer, answers: answers, isShared: isShared)
                     notice.labels = notice.node.map { fleet.labels[$0] } ?? [:]
                     fleet.hosts.note(notice, carrying: connections.nodes(at: id), in: fleet.recorded.detector, at: now)
                     notices.append(notice)
