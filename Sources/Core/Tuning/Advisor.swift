@@ -90,6 +90,8 @@ package struct Advisor {
     private mutating func candidate(_ node: TunedNode) -> Candidate? {
         let suspicions = past.suspicions(of: node.identity)
         guard suspicions.count >= StallPattern.repeats, !node.hasOwnRule else { return nil }
+        // Such a timeout has its own warning. The silences that outlast it are no stalls.
+        if let timeout = node.timeout, timeout <= node.interval { return nil }
         let stalls = suspicions.compactMap(\.stall)
         guard suspicions.count(where: \.isRestart) < max(StallPattern.repeats, stalls.count) else {
             object(.restarts, to: node)

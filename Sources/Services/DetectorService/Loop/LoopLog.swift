@@ -44,11 +44,14 @@ struct LoopLog {
         }
     }
 
-    /// A maximum timeout can be compared with the interval once a node is trusted.
+    /// A maximum timeout can be compared with the interval once a node is trusted. If it is too short for that, the node is suspected first.
     mutating func warnOfShortMaximum(_ transition: Transition, in fleet: borrowing WatchedFleet) {
-        guard transition.to == .trusted, transition.from == .learning, transition.effectivePolicy.origin.source != .job,
-            let warning = transition.effectivePolicy.policy.warning(
-                level: fleet.detector.levels[transition.level].name, interval: transition.evidence.expected)
+        let policy = transition.effectivePolicy.policy
+        let interval = transition.evidence.expected
+        let isFirstTrust = transition.to == .trusted && transition.from == .learning
+        let isBlamedInVain = transition.to == .suspected && policy.endsBetweenHeartbeats(interval: interval)
+        guard isFirstTrust || isBlamedInVain, transition.effectivePolicy.origin.source != .job,
+            let warning = policy.warning(level: fleet.detector.levels[transition.level].name, interval: interval)
         else { return }
         policyLog.count("within", at: transition.at) { [logger] count in
             logger.warning("\(warning)", metadata: ["node": "\(transition.node)", "count": "\(count)"])
