@@ -11,11 +11,12 @@ extension SystemTests {
             init?(_ line: String) throws {
                 var object = try #require(
                     JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
-                // Codes of notices about the service itself.
+                // Codes of notices that the service adds to the events of the detector.
                 let own = [
                     "detector-started", "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up",
                     "feed-behind", "feed-caught-up",
                     "clock-step", "reloaded", "set", "unset", "incident-opened", "incident-changed", "incident-closed",
+                    "host-answers", "host-silent",
                 ]
                 if let code = object["code"] as? String, own.contains(code) { return nil }
                 for key in ["epoch", "sequence", "prev", "published_late_seconds"] { object[key] = nil }
