@@ -33,7 +33,8 @@ struct Promises {
         let node = absence.node
         let statedWait = configuration.statedWait(of: node)
         let wait = statedWait ?? Promise.usualWait
-        let lasted = max(suspicion.at + wait, nextChance(ofJob: absence, in: episode) ?? 0)
+        let start = startOfWait(for: absence, suspectedAt: suspicion.at, in: episode)
+        let lasted = max(start + wait, nextChance(ofJob: absence, in: episode) ?? 0)
         let usual = Window(at: lasted).notBefore(chanceAfterRepair(absence, suspicion, dueAt: lasted))
         let carriedSilence = carriedSilence(before: absence)
         let endOfMinute = endOfMinute(of: absence, carrying: carriedSilence)
@@ -51,16 +52,24 @@ struct Promises {
 
     // MARK: The next chance
 
-    /// A job that has failed in a pause gets its next run first. Another failure ends that wait. So does a restart of the observer
-    /// after the pause, because the observer then no longer knows of that pause.
+    /// A job that has failed in a pause gets its next run first. Another failure ends that wait. So does a restart that forgets the pause.
     private func nextChance(ofJob absence: Absence, in episode: Story.Episode) -> Double? {
-        guard absence.node.role == .job, let pause = absence.pause, let failure = absence.reports.first else {
-            return nil
-        }
+        guard absence.node.role == .job, absence.pause != nil, let failure = absence.reports.first else { return nil }
         let deadline = failure + absence.node.interval + WorldNode.graceOfJobs
         let chance = absence.reports.dropFirst().first ?? deadline + Promise.usualWait
-        guard let restart = episode.restart, restart > pause.upperBound, restart < absence.end else { return chance }
-        return min(chance, restart)
+        return min(chance, restart(afterPauseOfJob: absence, in: episode) ?? chance)
+    }
+
+    /// The time of a pause does not count, unless a restart has forgotten that pause.
+    private func startOfWait(for absence: Absence, suspectedAt: Double, in episode: Story.Episode) -> Double {
+        guard restart(afterPauseOfJob: absence, in: episode) != nil else { return suspectedAt }
+        return absence.reports.first ?? suspectedAt
+    }
+
+    /// An observer that restarts after the pause of a job no longer knows that the job's run has failed in that pause.
+    private func restart(afterPauseOfJob absence: Absence, in episode: Story.Episode) -> Double? {
+        guard absence.node.role == .job, let pause = absence.pause, let restart = episode.restart else { return nil }
+        return restart > pause.upperBound && restart < absence.end ? restart : nil
     }
 
     /// A node that has no alert when its domain is repaired gets its timeout again. Only an incident proves that Phi saw the repair.
