@@ -4,7 +4,7 @@ import PhiTestSupport
 import Testing
 
 struct `Whatever happens to relays and probers` {
-    @Test(arguments: historySeeds(24, quickly: 4) + [207, 221, 374])
+    @Test(arguments: historySeeds(24, quickly: 4) + [76, 207, 221, 276, 374])
     func `each death and each bad run is told, no living node is blamed, and one cause is one page`(seed: UInt64) throws
     {
         var life = try SiteLife(seed: seed)
@@ -19,6 +19,7 @@ struct `Whatever happens to relays and probers` {
 /// A random fleet behind relays and probers, beside programs with several nodes, and what befalls it. Its judge knows what really happened, and sees only incidents.
 private struct SiteLife {
     private struct Episode {
+        let start: Int64
         /// The links that fail, all for one cause.
         var failing: [CarrierLink] = []
         var length: Int64 = 0
@@ -86,7 +87,7 @@ private struct SiteLife {
 
     mutating func playEpisode() throws {
         let earlier = world.changes.count
-        var episode = Episode()
+        var episode = Episode(start: world.now)
         let kind = beginOutage(of: &episode)
         // Real trouble comes just before the outage, or in it.
         let lead = random.chance(0.5) ? 0 : Int64.random(in: 0...(.seconds(20)), using: &random)
@@ -224,11 +225,13 @@ private struct SiteLife {
         let blaming = versions.filter { !guilty.isSuperset(of: $0.nodes) }
         let pages = Set(blaming.map(\.id))
         let summaries = blaming.map { "\($0.summary) \($0.nodes)" }
+        // If most of the fleet has just died, the nodes of the carrier join that incident.
+        let isFleetDown = 2 * episode.dead.count > world.links.flatMap(\.nodes).count
         if episode.failing.isEmpty || isShort {
             if !pages.isEmpty { faults.append("living nodes are blamed: \(summaries)") }
         } else if pages.count > 1 {
             faults.append("one cause has \(pages.count) pages: \(summaries)")
-        } else if episode.failing.count == 1,
+        } else if episode.failing.count == 1, !isFleetDown,
             blaming.contains(where: { !$0.summary.contains(episode.failing[0].address) })
         {
             faults.append("the carrier is not named: \(summaries)")
@@ -238,7 +241,7 @@ private struct SiteLife {
                 faults.append("\(link.address) is blamed")
             }
         }
-        judgeRealTrouble(episode, toldIn: versions)
+        judgeRealTrouble(episode)
         for job in jobs {
             if world.receivedFailures[job.name] ?? 0 < job.deliveredFailures {
                 faults.append("a report of \(job.name) is lost")
@@ -259,11 +262,11 @@ private struct SiteLife {
         }
     }
 
-    private mutating func judgeRealTrouble(_ episode: Episode, toldIn versions: [Incident]) {
+    private mutating func judgeRealTrouble(_ episode: Episode) {
         faults += untold(episode.dead).map { "the death of \($0.name) is not told" }
         // A downtime may excuse a run whose report could not have arrived.
         let isDisturbed = !episode.failing.isEmpty || history.last?.hasPrefix("the detector") == true
-        for job in episode.badJobs where !isDisturbed && !versions.contains(where: { $0.nodes.contains(job.name) }) {
+        for job in episode.badJobs where !isDisturbed && world.lastInIncident[job.name] ?? .min <= episode.start {
             faults.append("the bad run of \(job.name) is not told")
         }
     }

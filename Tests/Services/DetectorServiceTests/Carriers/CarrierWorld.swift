@@ -13,6 +13,8 @@ final class CarrierWorld {
     private(set) var now = Int64.hours(1)
     /// The incidents that have opened or changed.
     private(set) var changes: [IncidentChange] = []
+    /// When each node was last in an open incident. An incident that only grows gets its notice half a minute later.
+    private(set) var lastInIncident: [String: Int64] = [:]
     /// By job, how many failed runs the detector has learned of.
     private(set) var receivedFailures: [String: Int] = [:]
     /// The summaries that have called a carrier silent, although something had just come through it.
@@ -80,6 +82,7 @@ final class CarrierWorld {
         service.update(&connections, after: events, at: instant)
         changes += service.dequeueChanges()
         _ = service.dequeueVerdicts()
+        for node in openIncidents.lazy.flatMap(\.nodes) { lastInIncident[node] = now }
         for (address, time) in lastDeliveries where now - time == Self.step {
             let blames = openIncidents.map(\.summary).filter { $0.contains("at \(address) is silent") }
             blamesOfHeardCarriers.formUnion(blames)
