@@ -18,6 +18,20 @@ struct SharedAlerts: Codable, Sendable {
     var ledgers: SavedLedgers
 }
 
+extension SavedLedgers {
+    /// Another detector may have another subject for an incident with the same id, above all if it runs another release. Its messages
+    /// must still go to the alert that the receiver has, or that alert would stay open for ever.
+    mutating func stateTopicsInKeys() {
+        receivers = receivers.mapValues { records in
+            records.map { record in
+                var stated = record
+                stated.key?.inheritedTopic = record.key?.inheritedTopic ?? record.topicInKey
+                return stated
+            }
+        }
+    }
+}
+
 /// Passes the incidents of a cluster's detector on to its ledgers, as far as its role says so.
 ///
 /// All detectors find their incidents in the same verdicts, so a new sender needs only the ledgers of the former one. Its ids may

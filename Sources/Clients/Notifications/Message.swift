@@ -56,7 +56,7 @@ struct AlertKey: Codable, Hashable, Sendable {
     let firstNumber: Int
     /// Alertmanager tells no one that an alert has changed, so each piece of news is one more alert, with the next number.
     var lastNumber: Int
-    /// The kind and the subject of the incident from which a wider one has inherited the key; nil if they are its own.
+    /// The kind and the subject under which it was first sent, if a wider incident or another sender has inherited the key.
     var inheritedTopic: String?
 
     init(scope: String?, number: Int = 1) {

@@ -247,6 +247,7 @@ extension Reconciler {
         let nothing = SharedAlerts(at: Timestamp(unixNanoseconds: .min), ledgers: SavedLedgers())
         var shared = (try? WireJSON.decode(SharedAlerts.self, from: inheritance)) ?? nothing
         guard former.role == .standby || shared.at > former.includedUntil else { return }
+        shared.ledgers.stateTopicsInKeys()
         // Where a receiver knows alerts by keys, an own alert about the same topic has replaced the inherited one. Other receivers
         // have seen two incidents, and need the end of both.
         let firing = Set(ledgers.receivers.values.joined().filter { $0.end == nil }.map { Alert.Topic($0.incident) })
@@ -268,7 +269,9 @@ extension Reconciler {
     mutating func shared(at time: Timestamp) -> SharedAlerts? {
         guard duty?.role == .sender else { return nil }
         duty?.includedUntil = time
-        return SharedAlerts(at: time, ledgers: ledgers.filter { !$0.isAboutOneDetector })
+        var shared = SharedAlerts(at: time, ledgers: ledgers.filter { !$0.isAboutOneDetector })
+        shared.ledgers.stateTopicsInKeys()
+        return shared
     }
 }
 
