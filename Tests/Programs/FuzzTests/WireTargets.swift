@@ -185,7 +185,8 @@ extension FuzzTarget {
     /// On each line, a key of the cluster, a space, and its value.
     private static let etcdValues = FuzzTarget("etcd-values", maxSize: 2048) {
         let opinion =
-            #"{"incarnation":7,"life":1,"heard":true,"away":true,"lease":1,"levels":[{"verdict":"suspected"}]}"#
+            #"{"incarnation":7,"life":1,"heard":true,"away":true,"lease":1,"levels":[{"verdict":"suspected"}],"#
+            + #""timeout_seconds":[3,null],"sequence":9,"answers":[null,"heard"],"left_at":5}"#
         let texts = [
             #"cluster {"id":"a","epoch":5,"levels":["suspect"],"replicas":3,"presence_lease":9,"token_offset":4}"#,
             #"detectors/a {"listening":true,"holds":["-","g"],"version":2,"deaf":false}"# + "\nlife 3\nhold/g {}",
@@ -208,9 +209,15 @@ extension FuzzTarget {
         _ = definition.map(view.leaseForPresence)
         let token = view.groups.values.compactMap(\.leader.token).max()
         definition?.beginEpoch(after: 1, highestToken: token ?? 0, at: Timestamp(unixNanoseconds: 1 << 60))
-        for node in view.nodes.values {
-            let voters = node.opinions.map { ClusterBallot.Voter(name: $0.key, opinion: $0.value.value) }
-            let ballot = ClusterBallot(voters: voters, record: node.record.value, levels: ["suspect", "evict"])
+        for (identity, node) in view.nodes {
+            let ballot = ClusterBallot(
+                on: identity, node.opinions.compactMapValues(\.value), owners: [], in: view,
+                levels: ["suspect", "evict"],
+                heardAt: node.record.value?.heardAt)
+            _ = (
+                node.record.value.map { ballot.heardAt(in: $0, by: "a") },
+                Inquiry(among: ballot.voters, on: 7, level: 1).question
+            )
             _ = (ballot.newStart, ballot.motion(on: node.record.value?.incarnation ?? 0, level: 1))
             _ = (ballot.isAway(level: 0), ballot.forgetting(level: 0).votes.sentence)
         }

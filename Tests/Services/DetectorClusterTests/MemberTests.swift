@@ -169,7 +169,7 @@ import Testing
     @Test mutating func `do not revive it because one is slower, and the other goes away`() throws {
         cluster.members["b"]?.note(isListening: true, holds: [.all], at: cluster.now)
         try cluster.publish(.suspected, by: "a")
-        cluster.settle()
+        cluster.pass(.seconds(1))
         cluster.members["b"]?.note(isListening: true, holds: [], at: cluster.now)
         cluster.kill("a")
         cluster.pass(.seconds(20))

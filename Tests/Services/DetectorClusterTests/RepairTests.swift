@@ -76,9 +76,10 @@ import Testing
         for _ in 0..<6 { try life.addNode(to: "g", knowing: ["old"]) }
         life.expectCalm(within: 20)
         for name in ["new-1", "new-2", "new-3"] { try life.start(name) }
-        life.pass(seconds: 30)
+        life.pass(seconds: 45)
         #expect(life.detectors["old"]?.shards.count == 256)
-        #expect(life.detectors["new-1"]?.part.member.warning?.hasPrefix("new-1 hears none of the nodes") == true)
+        #expect(
+            life.detectors["new-1"]?.part.status.warning?.contains(/new-1.* not hear g.n.*, which old hears/) == true)
         life.detectors["old"] = nil
         life.pass(seconds: 40)
         #expect(life.view.groups[GroupName("g")]?.present.count == 6)

@@ -116,13 +116,14 @@ struct SimulatedCluster {
 
     mutating func publish(
         _ verdict: Verdict, of node: String = "n", start: UInt32 = 1, by names: String..., isHeard: Bool = true,
-        cause: String? = nil
+        cause: String? = nil, carrier: String? = nil
     ) throws {
         for level in Self.levels {
             var message = TransitionMessage(about: try NodeIdentity(group: "g", name: node), level: level)
             (message.from, message.to, message.incarnation) = (isHeard ? .trusted : .new, verdict, start)
             (message.labels, message.threshold.seconds) = (["address": "\(node):\(start)"], level == "suspect" ? 3 : 30)
             message.cause = cause
+            message.carrier = carrier
             for name in names { members[name]?.receive(.published([.transition(message)]), at: now) }
         }
     }

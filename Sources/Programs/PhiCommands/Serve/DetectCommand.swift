@@ -91,15 +91,17 @@ struct DetectCommand: AsyncParsableCommand {
         let logger = process.logger
         let prober = try LocalProber(
             targets.plan(warning: logger), keptIn: effective.configuration.state, logger: logger)
+        process.probed.note(targets.plan)
         process.onReady = {
             prober.save(targets.plan)
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
         }
-        process.onReload = { configuration in
+        process.onReload = { [probed = process.probed] configuration in
             let plan = try configuration.readProbes().plan(warning: logger)
             try prober.follow(plan)
             prober.save(plan)
+            probed.note(plan)
         }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: prober.source, endingLast: prober)

@@ -21,6 +21,7 @@ struct DetectorProcess {
     var onReady: @Sendable () -> Void = {}
     /// Reads and applies the files that the detector does not use itself. If it throws, the reload is refused.
     var onReload: @Sendable (ServiceConfiguration) throws -> Void = { _ in }
+    let probed = ProbedTargets()
     private let files: FilesOfStart
     private let read: @Sendable () throws -> EffectiveConfiguration
     private let effective: EffectiveConfiguration
@@ -65,6 +66,7 @@ struct DetectorProcess {
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
         configuration.leaveURL(ofHTTPAt: http?.address)
+        probed.share(with: service.cluster)
         service.cluster?.state(effective, access)
         let reloads = ReloadOnHangUp(
             hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger

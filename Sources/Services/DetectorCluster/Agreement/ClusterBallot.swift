@@ -4,12 +4,14 @@ import PhiClient
 /// Counts the opinions on one node. Every detector comes to the same result from the same keys.
 ///
 /// A verdict needs a majority of the detectors that have a vote on the node. Unlike the fixed quorum of a reader, that may be one vote alone.
+/// Two things count more than a majority, unless a detector before release 0.9.0 is registered. A heartbeat overrules silence, as
+/// `Inquiry` explains. And a goodbye has no vote once another detector has heard the node since.
 ///
 /// An owner has no vote on a node while:
 /// - it has not yet read the pauses, tunings, and jobs of the cluster;
 /// - it is still learning the node, has been unable to receive heartbeats for a second, or is deaf;
 /// - it holds the suspicions of the node's group, unless all voters hold them;
-/// - it still trusts a node that the cluster suspects, but has had no heartbeat since. It may only have a longer timeout;
+/// - it still trusts a node that the cluster suspects, but has no heartbeat that overrules this. It may only have a longer timeout;
 /// - it has just registered, and suspects a node that the cluster trusts. Its suspicion may be out of date, so it waits for 5 s plus the
 ///   node's timeout. A goodbye or a newly reported failure counts at once, as does a connection that closes after those 5 s.
 struct ClusterBallot {
@@ -29,34 +31,85 @@ struct ClusterBallot {
         /// Whether an operator has asked for it.
         var isRequested = false
     }
-    let voters: [Voter]
+    private(set) var voters: [Voter]
     let record: NodeRecord?
     let levels: [String]
     /// Whether a detector may yet hear a node that its owners do not.
     var isSearchOpen = false
     /// Whether an operator has forgotten the node since its last verdict.
     var isForgottenByOperator = false
+    /// False for a job, and while an older detector is registered.
+    let countsProofs: Bool
+    /// When this start of the node was last heard, in Unix nanoseconds; nil if that is unknown, or does not count.
+    private let heardAt: Int64?
+    /// Whether `heardAt` has taken the vote of a goodbye that still counts by the record.
+    private let hasOutdatedGoodbye: Bool
+    /// The levels at which a suspicion must still wait for a witness.
+    var waitingLevels: [Int] = []
+
+    /// - Parameter opinions: By detector. That of the detector which counts is written together with what follows from it.
+    init(
+        on node: NodeIdentity, _ opinions: [String: Opinion], owners: [String], in view: ClusterView, levels: [String],
+        heardAt: Int64?
+    ) {
+        let stored = view.nodes[node]?.record ?? Stored()
+        let countsProofs = view.countsProofs && !view.hasJob(node)
+        let heardAt = countsProofs ? heardAt : nil
+        let outdated = opinions.filter {
+            $1.incarnation == stored.value?.incarnation && Goodbye.isOutdated($1.leftAt, by: heardAt)
+        }
+        voters = Set(owners + opinions.keys).sorted().map { name in
+            Voter(
+                name: name, absence: view.absence(of: name, in: node.group),
+                opinion: outdated[name]?.asMiss ?? opinions[name])
+        }
+        // If all hold, none decides alone, and what they do publish still counts: goodbyes, restarts, deaths in groups that are heard.
+        if !voters.contains(where: { $0.absence == nil }) {
+            for index in voters.indices where voters[index].absence == .hold { voters[index].absence = nil }
+        }
+        record = stored.value
+        self.levels = levels
+        self.countsProofs = countsProofs
+        self.heardAt = heardAt
+        hasOutdatedGoodbye = (outdated.values.map(\.leftAt) + [stored.value?.leftAt]).contains {
+            Goodbye.isOutdated($0, by: heardAt) && !Goodbye.isOutdated($0, by: stored.value?.heardAt)
+        }
+        isForgottenByOperator = view.records[.forgotten(node)]?.revision ?? 0 > stored.revision
+    }
+
+    subscript(detector: String) -> Opinion? { voters.first { $0.name == detector }?.opinion }
+
+    /// The `heardAt` of a new record. A suspicion gets it too, because a detector with an old goodbye may be away at present.
+    /// - Parameter counter: The detector that counts. While it still hears the node, each heartbeat would change the record.
+    func heardAt(in new: NodeRecord, by counter: String) -> Int64? {
+        guard new.incarnation == record?.incarnation else { return nil }
+        let isLater = heardAt ?? .min > (new.heardAt ?? .min).addingSaturated(Goodbye.tolerance)
+        let isLast = new[0] == .suspected && self[counter]?[0].verdict == .suspected
+        return hasOutdatedGoodbye || isLast && isLater ? heardAt : new.heardAt
+    }
+
+    /// Whether a later heartbeat of this start would take the vote of a goodbye.
+    func hasGoodbye(of incarnation: UInt32) -> Bool {
+        guard countsProofs, incarnation == record?.incarnation else { return false }
+        if record?.leftAt != nil, !isBackAfterGoodbye { return true }
+        return voters.contains { $0.opinion?.incarnation == incarnation && $0.opinion?.leftAt != nil }
+    }
+
+    /// Whether the node was heard since the cluster found that it has left.
+    var isBackAfterGoodbye: Bool { Goodbye.isOutdated(record?.leftAt, by: heardAt) }
 
     /// A start of the node that the cluster has not accepted yet, with the verdict on it at the first level.
     var newStart: (incarnation: UInt32, motion: Motion)? {
         for incarnation in Set(established.filter(isNewer).map(\.incarnation)).sorted(by: >) {
-            if let motion = majority(on: incarnation, level: 0) { return (incarnation, motion) }
+            if let motion = decision(on: incarnation, level: 0) { return (incarnation, motion) }
         }
         return nil
     }
 
     func motion(on incarnation: UInt32, level: Int) -> Motion? {
         let isKnown = established.contains { $0.incarnation == incarnation || $0[0].verdict == .trusted }
-        return isKnown ? majority(on: incarnation, level: level) : silence(of: incarnation, level: level)
-    }
-
-    /// Whether as many voters suspect the node at the first level as do not.
-    var isTied: Bool {
-        let verdicts = voters.filter { $0.absence == nil && $0.opinion?.isEstablished == true }.map {
-            $0.opinion?[0].verdict
-        }
-        let suspicions = verdicts.count { $0 == .suspected }
-        return suspicions > 0 && suspicions == verdicts.count { $0 == .trusted }
+        if isKnown { return decision(on: incarnation, level: level) }
+        return waitingLevels.contains(level) ? nil : silence(of: incarnation, level: level)
     }
 
     /// The one detector that has heard the node, until another one does.
@@ -83,6 +136,11 @@ struct ClusterBallot {
     /// Whether most voters miss a node that is spared the suspicion, because it is paused or unheard.
     func isAway(level: Int) -> Bool {
         guard isUnheard || voters.contains(where: { $0.opinion?.isAway == true }), !isSearchOpen else { return false }
+        if waitingLevels.contains(level)
+            || inquiry(on: record?.incarnation ?? 0, level: level)?.provers.isEmpty == false
+        {
+            return false
+        }
         let isKnown = !established.isEmpty
         let votes = count(.suspected, level: level, hasVote: { !isKnown || $0?.isEstablished == true }) {
             $0.isAway == true || $0[level].verdict == .suspected
@@ -110,12 +168,33 @@ struct ClusterBallot {
         return isUp && established.allSatisfy { $0.incarnation == opinion.incarnation }
     }
 
-    /// A detector that trusts another start votes against. One that suspects another start knows nothing of this one.
-    private func majority(on incarnation: UInt32, level: Int) -> Motion? {
-        func hasVote(_ opinion: Opinion?) -> Bool {
-            guard let opinion, opinion.isEstablished else { return false }
-            return opinion.incarnation == incarnation || opinion[0].verdict == .trusted
+    private func inquiry(on incarnation: UInt32, level: Int) -> Inquiry? {
+        countsProofs ? Inquiry(among: voters, on: incarnation, level: level) : nil
+    }
+
+    private func decision(on incarnation: UInt32, level: Int) -> Motion? {
+        let inquiry = inquiry(on: incarnation, level: level)
+        if let provers = inquiry?.provers, !provers.isEmpty {
+            return trust(in: incarnation, level: level, provenBy: provers)
         }
+        let motion = majority(on: incarnation, level: level)
+        let isDeferred = waitingLevels.contains(level) || inquiry?.isPaused == true
+        return motion?.verdict == .suspected && isDeferred ? nil : motion
+    }
+
+    private func trust(in incarnation: UInt32, level: Int, provenBy provers: [String]) -> Motion {
+        var ballot = self
+        for index in voters.indices where provers.contains(voters[index].name) { ballot.voters[index].absence = nil }
+        var motion = ballot.count(.trusted, level: level, hasVote: { $0?.hasVote(on: incarnation) == true }) {
+            $0.incarnation == incarnation && $0[level].verdict == .trusted
+        }
+        motion.votes.required = 1
+        motion.authors = provers
+        return motion
+    }
+
+    private func majority(on incarnation: UInt32, level: Int) -> Motion? {
+        func hasVote(_ opinion: Opinion?) -> Bool { opinion?.hasVote(on: incarnation) == true }
         let missed = count(.suspected, level: level, hasVote: hasVote) {
             $0.incarnation == incarnation && $0[level].verdict == .suspected
         }
@@ -172,4 +251,17 @@ extension ClusterBallot.Motion {
 extension Opinion {
     var isEstablished: Bool { isHeard && !isForgotten }
     var isUp: Bool { isHeard && self[0].verdict == .trusted && isAway != true }
+
+    /// A detector that trusts another start votes against this one. One that suspects another start knows nothing of this one.
+    func hasVote(on start: UInt32) -> Bool { isEstablished && (incarnation == start || self[0].verdict == .trusted) }
+}
+
+extension ClusterView {
+    /// Why a detector has no vote on any node of this group; nil if it has one.
+    fileprivate func absence(of detector: String, in group: String) -> Votes.Absence? {
+        guard let registration = detectors[detector]?.value else { return .silent }
+        if !registration.isListening { return .notListening }
+        if registration.isDeaf == true { return .noOpinion }
+        return registration.isHolding(GroupName(group)) ? .hold : nil
+    }
 }

@@ -123,6 +123,8 @@ struct EventWriter {
 
     init(epoch: UInt64, at time: Timestamp) { place = EventPosition(epoch: epoch, sequence: 0, previous: 0, at: time) }
 
+    var time: Timestamp { place.at }
+
     private mutating func nextPlace() -> EventPosition {
         place.sequence += 1
         return place

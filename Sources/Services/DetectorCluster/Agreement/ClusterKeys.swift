@@ -10,7 +10,7 @@ struct ClusterKeys: Sendable {
         case member(String), stop(String), report(String), olderPings(String), runs(NodeIdentity), record(
             SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
-        case claim(GroupName, job: JobName), candidate(id: String, GroupName), silentCarrier
+        case claim(GroupName, job: JobName), candidate(id: String, GroupName), silentCarrier, targets(String)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
     let prefix: String
@@ -60,6 +60,8 @@ struct ClusterKeys: Sendable {
     func opinion(on node: NodeIdentity, of detector: String) -> String { opinions(on: node).start + detector }
     /// Holds a `MemberReport`. It is deleted with the detector's lease.
     func report(of detector: String) -> String { "\(prefix)reports/\(detector)" }
+    /// Holds a `TargetList`. It is deleted with the detector's lease.
+    func targets(of detector: String) -> String { "\(prefix)targets/\(detector)" }
     /// Each key holds pings of a job, which all detectors apply in the order of the keys' revisions. A key is deleted when the job's
     /// shared record includes it, except for the last two keys.
     func runs(of node: NodeIdentity) -> KeyRange { .below("\(prefix)runs/\(node)/") }
@@ -113,6 +115,7 @@ struct ClusterKeys: Sendable {
         case ("stopped", 2): .stop(parts[1])
         case ("pings", 2): .olderPings(parts[1])
         case ("reports", 2): .report(parts[1])
+        case ("targets", 2): .targets(parts[1])
         case ("runs", 4): node.map(Meaning.runs)
         default: SharedRecord.Name(parts: parts).map(Meaning.record)
         }

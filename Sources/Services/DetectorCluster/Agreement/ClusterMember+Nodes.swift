@@ -28,6 +28,20 @@ extension ClusterMember {
         follow(node, stored, isOwner: nodeOwners.contains(name), isWatched: isWatched, at: now)
 
         var own = opinion(on: node, stored.record, at: now)
+        let time = events.time
+        var ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now, time: time)
+        // A heartbeat may soon outdate the goodbye.
+        if let own, own[0].verdict == .trusted, ballot.hasGoodbye(of: own.incarnation) {
+            awaitHeartbeat(of: node, at: now)
+        }
+        let answers = waits.answers.answers(to: ballot.questions(to: name), about: node, at: now)
+        own?.answers = answers
+        let isWithdrawn = own.map { withdraws($0, on: node, stored.record, at: now) } ?? false
+        if isWithdrawn { own = nil }
+        if isWithdrawn || answers != nil {
+            ballot = self.ballot(on: node, stored, own: own, owners: nodeOwners, at: now, time: time)
+        }
+        ballot.waitingLevels = waits.levelsAwaitingWitnesses(of: node, ballot, in: view, at: now)
         // Thousands of keys on the detector's lease would make each write slow.
         own?.lease = view.isUpgraded ? lease : nil
         let ownKey = keys.opinion(on: node, of: name)
@@ -44,9 +58,7 @@ extension ClusterMember {
         let stale = all.opinions.keys.filter { isWatched && $0 != name && stored.opinions[$0] == nil }.sorted()
         operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
 
-        let ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now)
-        doubts.ties.note(node, isIncluded: ballot.isTied && pauses[node] == nil, at: now)
-        doubts.heardByOne.note(node, isIncluded: onlyListener(of: node, ballot) != nil, at: now)
+        doubts.missed.note(node, by: view.hasJob(node) ? [] : ballot.detectors(missingWhatIsHeardBy: name), at: now)
         doubts.unheard.note(node, isIncluded: ballot.isUnheard && pauses[node] == nil, at: now)
         let shared = isWatched ? sharedWrites(for: node, ballot, presenceLease: presenceLease, &events, at: now) : []
         func unchanged(_ detector: String) -> Transaction.Condition {
@@ -118,7 +130,7 @@ extension ClusterMember {
         guard let local = table[own: node], var opinion = local.opinion else {
             return opinionOnUnheard(node, stored.value, at: now)
         }
-        if pauses[node] == .away { opinion.isAway = true }
+        pauses.amend(&opinion, on: node, level: presenceLevel ?? 0)
         // Before it joined, the detector was down, stopped, or cut off. What it concluded from that time may be out of date.
         let hasNews = local.newsAt.map { $0 > joined } ?? false
         var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.timeout ?? 0)
@@ -144,17 +156,27 @@ extension ClusterMember {
             for level in levels.indices { opinion.levels[level].cause = Evidence.Cause.notBack.rawValue }
         }
 
-        guard opinion.isHeard, opinion.contradicts(record) else { return opinion }
-        if opinion[0].verdict == .trusted {
-            // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
-            guard local.heardAtRevision < stored.revision, opinion[0].cause != Evidence.Cause.reconfigured.rawValue
-            else { return opinion }
-            table[own: node]?.awaited = local.awaited ?? (now, view.revision)
-            requests.append(.reportSilence(node))
-            waits.due[node] = now
-            return nil
-        }
+        guard opinion.isHeard, opinion.contradicts(record), opinion[0].verdict != .trusted else { return opinion }
         return isBefore(upToDate, for: node, at: now) ? nil : opinion
+    }
+
+    /// Trust may only mean that this detector waits longer. Without a heartbeat that overrules the verdict, it would revive the dead.
+    private mutating func withdraws(
+        _ own: Opinion, on node: NodeIdentity, _ stored: Stored<NodeRecord>, at now: Instant
+    ) -> Bool {
+        guard let local = table[own: node], let record = stored.value, own.isHeard, own.contradicts(record),
+            own[0].verdict == .trusted, !own.hasProof, local.heardAtRevision < stored.revision,
+            own[0].cause != Evidence.Cause.reconfigured.rawValue
+        else { return false }
+        table[own: node]?.awaited = local.awaited ?? (now, view.revision)
+        awaitHeartbeat(of: node, at: now)
+        return true
+    }
+
+    /// Asks the detector for the node's last heartbeat, and examines the node again within a second.
+    private mutating func awaitHeartbeat(of node: NodeIdentity, at now: Instant) {
+        requests.append(.reportSilence(node))
+        waits.due[node] = now
     }
 
     /// The detector publishes nothing about a paused node that it expects in vain.
@@ -187,41 +209,25 @@ extension ClusterMember {
     /// How long a living node may take to connect and be heard.
     /// - Parameter timeout: In seconds.
     private func timeToHear(_ timeout: Double?) -> Duration {
-        timeout.map { SelfObservation.reconnectionTime + .nanoseconds(Int64(saturating: min(max(0, $0), 1e8) * 1e9)) }
-            ?? joinWithin
+        timeout.map { SelfObservation.reconnectionTime + Duration(secondsFromEtcd: $0) } ?? joinWithin
     }
 
     /// If so, the node is examined again at that instant.
-    private mutating func isBefore(_ instant: Instant, for node: NodeIdentity, at now: Instant) -> Bool {
+    mutating func isBefore(_ instant: Instant, for node: NodeIdentity, at now: Instant) -> Bool {
         if now < instant { waits.due[node] = min(waits.due[node] ?? instant, instant) }
         return now < instant
     }
 
-    /// With this detector's present opinion, which is written together with what follows from it.
     private mutating func ballot(
-        on node: NodeIdentity, _ stored: ClusterView.Node, own: Opinion?, owners: [String], at now: Instant
-    )
-        -> ClusterBallot
-    {
-        let group = GroupName(node.group)
-        var voters = Set(owners + stored.opinions.keys + (own == nil ? [] : [name])).sorted().map { voter in
-            let absence: Votes.Absence? =
-                switch view.detectors[voter]?.value {
-                case nil: .silent
-                case let detector? where !detector.isListening: .notListening
-                case let detector? where detector.isDeaf == true: .noOpinion
-                case let detector?: detector.isHolding(group) ? .hold : nil
-                }
-            return ClusterBallot.Voter(
-                name: voter, absence: absence, opinion: voter == name ? own : stored.opinions[voter]?.value)
-        }
-        // If all hold, none decides alone, and what they do publish still counts: goodbyes, restarts, deaths in groups that are heard.
-        if !voters.contains(where: { $0.absence == nil }) {
-            for index in voters.indices where voters[index].absence == .hold { voters[index].absence = nil }
-        }
-        var ballot = ClusterBallot(voters: voters, record: stored.record.value, levels: levels)
-        ballot.isForgottenByOperator = view.records[.forgotten(node)]?.revision ?? 0 > stored.record.revision
-        let opinions = voters.compactMap(\.opinion)
+        on node: NodeIdentity, _ stored: ClusterView.Node, own: Opinion?, owners: [String], at now: Instant,
+        time: Timestamp
+    ) -> ClusterBallot {
+        var present = stored.opinions.compactMapValues(\.value)
+        present[name] = own
+        var ballot = ClusterBallot(
+            on: node, present, owners: owners + stored.opinions.keys, in: view, levels: levels,
+            heardAt: Goodbye.lastHeard(stored.record.value, table[own: node], at: now, time: time))
+        let opinions = ballot.voters.compactMap(\.opinion)
         if stored.record.value?[0] == .trusted, opinions.contains(where: \.isMiss),
             !opinions.contains(where: { $0.isEstablished || $0[0].verdict == .left }),
             own == nil || isSearchOpen(stored)
@@ -245,6 +251,8 @@ extension ClusterMember {
         let isOver = ballot.record != nil && (ballot.isForgotten || waits.orphans[node].map { $0 <= now } == true)
         var (record, operations) = verdicts(on: node, ballot, isOver: isOver, &events)
         record?.heardOnlyBy = onlyListener(of: node, ballot) ?? ballot.formerOnlyListener
+        let heardAt = record.flatMap { ballot.heardAt(in: $0, by: name) }
+        record?.heardAt = heardAt
         if let record, record != ballot.record || !operations.isEmpty {
             operations.append(.put(keys.node(node), json: record))
         }
@@ -304,12 +312,14 @@ extension ClusterMember {
                 // The detector that received the goodbye may have lost its vote. The goodbye of a job reaches all detectors.
                 before != .left || motion.verdict != .suspected || record.life != ballot.record?.life
                     || motion.votes.agreeing.contains(where: \.outweighsGoodbye)
-                    || isSharedJob(node),
+                    || isSharedJob(node) || ballot.isBackAfterGoodbye || level > 0 && record[0] != .left,
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }
-            let evidence = local?.transitions[level]?.message.map(withoutOwnHold)
+            var evidence = local?.transitions[level]?.message.map(withoutOwnHold)
+            if !view.countsProofs { evidence?.omitNewDomains() }
             record.verdicts[level] = motion.verdict
+            if level == 0 { record.leftAt = motion.verdict == .left ? events.time.unixNanoseconds : nil }
             record.timeouts[level] = evidence?.threshold.seconds ?? record.timeouts[level]
             let event = events.transition(
                 of: node, from: before, to: record, motion, evidence: evidence, labels: local?.labels ?? [:])
@@ -326,4 +336,12 @@ extension ClusterMember {
 
 extension UInt32 {
     fileprivate var successor: UInt32 { self == .max ? self : self + 1 }
+}
+
+extension TransitionMessage {
+    /// An older detector would make other incidents of the same events. Its registration does not say whether it knows carriers.
+    fileprivate mutating func omitNewDomains() {
+        carrier = nil
+        note(nil)
+    }
 }

@@ -12,11 +12,13 @@ extension ClusterMember {
         let isMissed = opinions.contains { $0?.isMiss == true }
         let before = shards.need(of: node)
         if let own = table[own: node]?.opinion, own.isEstablished {
-            guard !owners.contains(name), opinions.contains(where: { $0?.isEstablished != true }) else { return nil }
+            guard !owners.contains(name) else { return nil }
             let isUp = own[0].verdict == .trusted
-            if isMissed || before != nil && before != .handover {
-                return .missed(byAll: isUp && !opinions.contains { $0?.isEstablished == true })
+            if isUp, !opinions.contains(where: { $0?.isEstablished != true || $0?[0].verdict == .trusted }) {
+                return .missed
             }
+            guard opinions.contains(where: { $0?.isEstablished != true }) else { return nil }
+            if isMissed || before != nil && before != .handover { return .missed }
             return isUp ? .handover : nil
         }
         guard isMissed, stored.record.value?[0] == .trusted,
@@ -44,32 +46,6 @@ extension ClusterMember {
         let isMissed =
             ballot.voters.contains { $0.opinion?.isMiss == true } || !others.isEmpty && others.allSatisfy(view.isDeaf)
         return isMissed ? only.name : nil
-    }
-
-    /// Names the nodes that would be unwatched after the loss of one detector; nil if there are none.
-    var problem: String? {
-        let nodes = doubts.heardByOne.lasting
-        guard let first = nodes.min(by: { $0.precedes($1) }),
-            let listener = view.nodes[first]?.record.value?.heardOnlyBy
-        else { return nil }
-        let others = nodes.count > 1 ? ", and only one detector hears \(counted(nodes.count - 1, "other node"))" : ""
-        return "only the detector \(listener) hears \(first)\(others): "
-            + "join with a new invitation and restart the sender, or give all detectors the same probes"
-    }
-
-    /// What an operator has to mend; nil if nothing.
-    var warning: String? {
-        if registration.isDeaf == true {
-            return
-                "\(name) hears none of the nodes that other detectors hear, so it has no vote, and they keep its shards: "
-                + "let the nodes send their heartbeats to it, too"
-        }
-        let unreached = shards.unreached
-        guard let example = unreached.min(by: { $0.description < $1.description }) else { return nil }
-        let names = owners[NodeKey(of: example).firstByte].joined(separator: ", ")
-        let others = unreached.count > 1 ? ", and so it is with \(counted(unreached.count - 1, "other node"))" : ""
-        return "\(example) reaches none of its owners (\(names))\(others); \(name) watches in their place: "
-            + "let each node send its heartbeats to all detectors"
     }
 }
 

@@ -37,7 +37,6 @@ struct ClusterMember: Sendable {
     private(set) var notices = PendingNotices()
     private var packer = OwnTransition.Packer()
     private var notListeningSince: Instant?
-    private var nextSweep = Instant(nanoseconds: .min)
     /// False from a change of owners until each node was examined, and has said whether it needs this detector.
     var areNeedsKnown = true
 
@@ -113,7 +112,9 @@ struct ClusterMember: Sendable {
         if table[own: node]?.isForgotten == true, view.nodes[node] == nil {
             table[own: node] = nil
             pauses.remove(node)
-            doubts.ties.note(node, isIncluded: false, at: joined)
+            doubts.missed.note(node, by: [], at: joined)
+            waits.answers.remove(node)
+            waits.witnesses.remove(node)
             shards.note(nil, of: node, in: 0)
             return pending.remove(node)
         }
@@ -122,12 +123,17 @@ struct ClusterMember: Sendable {
 
     private mutating func note(_ silence: ClusterLink.Silence?, of node: NodeIdentity) {
         if let arrival = silence?.lastArrival { noteHeartbeat(of: node, at: arrival) }
+        if let silence { table[own: node]?.note(silence) }
         if let silence, table[own: node]?.missedGoodbye == .asked {
             table[own: node]?.missedGoodbye = .due(silence.joinWithin.map { silence.at + $0 })
             examineSoon(node)
         }
         // While the detector does not listen, heartbeats may wait in its queues.
         guard notListeningSince == nil else { return }
+        if let silence {
+            doubts.missed.note(silence.route, of: node)
+            if waits.answers.note(silence, of: node) { examineSoon(node, isUrgent: true) }
+        }
         if let arrival = silence?.lastArrival { notices.heardAgain.noteHeartbeat(of: node, at: arrival) }
         if pauses.note(silence, of: node, level: presenceLevel ?? 0) { examineSoon(node, isUrgent: true) }
     }
@@ -224,7 +230,7 @@ struct ClusterMember: Sendable {
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
             case .definition, .formerLife, .hold, .record, .member, .stop, .sender, .alerts, .report, .olderPings,
-                .runs, .silentCarrier:
+                .runs, .silentCarrier, .targets:
                 break
             }
         }
@@ -248,9 +254,11 @@ struct ClusterMember: Sendable {
 
     /// Ends handovers, and finds nodes that are due.
     mutating func advance(to now: Instant) {
-        guard now >= nextSweep else { return }
-        nextSweep = now + .seconds(1)
+        requests += waits.answers.dequeueDue(at: now).map(ClusterLink.Request.reportSilence)
+        guard now >= waits.nextSweep else { return }
+        waits.nextSweep = now + .seconds(1)
         doubts.advance(to: now)
+        requests += doubts.missed.nodesWithoutRoute.map(ClusterLink.Request.reportSilence)
         notices.advance(to: now)
         requests += notices.heardAgain.contradictedNodes.map(ClusterLink.Request.reportSilence)
         pendingGroups.formUnion(waits.lostCandidates.keys)
@@ -270,7 +278,7 @@ struct ClusterMember: Sendable {
             replicas: view.definition.value?.replicas ?? 1)
         let owned = owners.shards(of: name)
         changeShards { $0.own(owned, at: now) }
-        let doubted = doubts.heardByOne.lasting + doubts.unheard.lasting
+        let doubted = doubts.unheard.lasting
         let known = Set(view.nodes.keys).union(table.ownNodes + doubted).union(shards.needingNodes)
         for node in known.sortedByName() { examineSoon(node) }
         areNeedsKnown = pending.isEmpty
@@ -306,4 +314,8 @@ struct NodeWaits: Sendable {
     var orphans: [NodeIdentity: Instant] = [:]
     /// Since when the leaders of these groups have had no candidate for the terms that they claimed.
     var lostCandidates: [GroupName: Instant] = [:]
+    /// When to look for what is due.
+    var nextSweep = Instant(nanoseconds: .min)
+    var answers = OwnAnswers()
+    var witnesses = WitnessWaits()
 }

@@ -54,45 +54,31 @@ struct Registration: Codable, Hashable, Sendable {
     static let versionWithRuns = 3
     /// The first version that tells other detectors its status, and warns of their trouble.
     static let versionWithPeerStatus = 4
+    /// The first version in which a heartbeat overrules silence, and which is sure to know carriers and addresses as failure domains.
+    static let versionWithProofs = 5
 
     var isListening = false
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
     /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
-    var version: Int? = versionWithPeerStatus
+    var version: Int? = versionWithProofs
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
     /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
     var since: Int64?
     /// A fingerprint of each setting that all detectors should share. Nil before release 0.5.0.
     var settings: [String: String]?
+    /// The version of the program. Nil before release 0.9.0.
+    var release: String? = ProgramVersion.current
 
     private enum CodingKeys: String, CodingKey {
-        case holds, version, since, settings
+        case holds, version, since, settings, release
         case isDeaf = "deaf"
         case isListening = "listening"
     }
 
     func hasVersion(_ needed: Int) -> Bool { (version ?? 0) >= needed }
     func isHolding(_ scope: GroupName) -> Bool { holds.contains(.all) || holds.contains(scope) }
-}
-
-/// What a detector tells the others about itself. Unlike a change of its registration, a new report affects no vote.
-struct MemberReport: Codable, Hashable, Sendable {
-    var clock: ClusterClock.Reading
-    var hasReceivers: Bool
-    var problems: [String]
-    var warning: String?
-    /// What keeps the detector from doing all its work, such as a full disk. Nil before release 0.7.0.
-    var troubles: [String]?
-    /// Nil before release 0.9.0, and until the detector loop has turned once.
-    var silentCarriers: [Carrier]?
-
-    private enum CodingKeys: String, CodingKey {
-        case clock, problems, warning, troubles
-        case silentCarriers = "silent_carriers"
-        case hasReceivers = "has_receivers"
-    }
 }
 
 /// What one detector says about one node.
@@ -112,9 +98,19 @@ struct Opinion: Codable, Hashable, Sendable {
     var isAway: Bool?
     /// If the key has no lease: that of the detector when it wrote. The opinion counts while the detector has this lease.
     var lease: Int64?
+    /// By level, the timeout in seconds after which it has missed the node. Nil unless it misses the node at some level.
+    var timeouts: [Double?]?
+    /// Of the last heartbeat that it has had, while it suspects the node.
+    var sequence: UInt32?
+    /// By level, its answer to the suspicions of other detectors. Nil while `Inquiry` asks for none.
+    var answers: [Inquiry.Answer?]?
+    /// When it got the goodbye of a node that has left, in Unix nanoseconds.
+    var leftAt: Int64?
 
     private enum CodingKeys: String, CodingKey {
-        case incarnation, life, levels, lease
+        case incarnation, life, levels, lease, sequence, answers
+        case timeouts = "timeout_seconds"
+        case leftAt = "left_at"
         case isAway = "away"
         case isHeard = "heard"
     }
@@ -142,11 +138,17 @@ struct NodeRecord: Codable, Hashable, Sendable {
     var timeouts: [Double?] = []
     /// The one detector that has heard the node while others waited for it in vain.
     var heardOnlyBy: String?
+    /// When some detector has heard this start, in Unix nanoseconds. It is raised only with a suspicion, or to contradict a goodbye.
+    var heardAt: Int64?
+    /// When the verdict at the first level became `left`, in Unix nanoseconds; nil with another verdict.
+    var leftAt: Int64?
 
     private enum CodingKeys: String, CodingKey {
         case incarnation, former, life, verdicts
         case timeouts = "timeout_seconds"
         case heardOnlyBy = "heard_only_by"
+        case heardAt = "heard_at"
+        case leftAt = "left_at"
     }
 
     subscript(level: Int) -> Verdict { verdicts.indices.contains(level) ? verdicts[level] : .new }

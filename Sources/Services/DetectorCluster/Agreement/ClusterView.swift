@@ -36,6 +36,7 @@ struct ClusterView: Sendable {
     /// When detectors have stopped cleanly, in Unix nanoseconds.
     private(set) var stops: [String: Int64] = [:]
     private(set) var reports: [String: MemberReport] = [:]
+    private(set) var targets: [String: TargetList] = [:]
     /// The keys with the pings of each job, in the order of their revisions.
     private(set) var runs: [NodeIdentity: [KeyVersion]] = [:]
     private(set) var sender = Stored<String>()
@@ -55,6 +56,10 @@ struct ClusterView: Sendable {
 
     /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
     var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
+    /// Whether no detector before release 0.9.0 is registered. Until then, the majority decides, so that all count alike.
+    var countsProofs: Bool {
+        detectors.values.allSatisfy { $0.value?.hasVersion(Registration.versionWithProofs) == true }
+    }
     /// The registered detectors that are older than version 0.6.
     var olderDetectors: [String] {
         detectors.compactMap { $1.value?.hasVersion(Registration.versionWithRuns) == true ? nil : $0 }
@@ -143,6 +148,7 @@ struct ClusterView: Sendable {
         case .member(let name): members[name] = exists ? Stored<String>(version).value ?? "" : nil
         case .stop(let name): stops[name] = Stored(version).value
         case .report(let name): reports[name] = Stored(version).value
+        case .targets(let name): targets[name] = Stored(version).value
         case .runs(let node):
             let others = (runs[node] ?? []).filter { $0.key != version.key }
             let all = (exists ? others + [version] : others).sorted { $0.revision < $1.revision }

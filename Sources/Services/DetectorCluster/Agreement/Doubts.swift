@@ -2,16 +2,12 @@ import PhiAccrual
 
 /// The nodes whose verdicts people cannot rely on.
 struct Doubts: Sendable {
-    /// The nodes that as many detectors suspect as trust. Their last verdict stays, and may be wrong.
-    var ties = LastingNodes(after: .seconds(30))
-    /// The nodes that only one detector hears.
-    var heardByOne = LastingNodes(after: .seconds(10))
-    /// The nodes whose one detector is gone. Their last verdict stays too.
+    var missed = MissedNodes()
+    /// The nodes whose one detector is gone. Their last verdict stays, and may be wrong.
     var unheard = LastingNodes(after: .seconds(20))
 
     mutating func advance(to now: Instant) {
-        ties.advance(to: now)
-        heardByOne.advance(to: now)
+        missed.advance(to: now)
         unheard.advance(to: now)
     }
 }

@@ -35,7 +35,7 @@ struct HeardAgainNotices: Sendable {
     // MARK: This detector
 
     mutating func noteHeard(_ node: NodeIdentity, seconds: Double, at now: Instant) {
-        own[node] = now + Self.duration(seconds)
+        own[node] = now + Duration(secondsFromEtcd: seconds)
         assertHeard(node)
     }
 
@@ -89,7 +89,7 @@ struct HeardAgainNotices: Sendable {
         case .notice(let notice):
             guard let node = event.node else { return }
             if case .heardAgain(let seconds) = notice.meaning {
-                common[node] = now + Self.duration(seconds) - age
+                common[node] = now + Duration(secondsFromEtcd: seconds) - age
                 if isInFeed(node) { assertHeard(node) }
             } else if case .silentAgain = notice.meaning {
                 common[node] = nil
@@ -121,8 +121,4 @@ struct HeardAgainNotices: Sendable {
         common = common.filter { $0.value > now }
     }
 
-    /// A time in an event may be anything.
-    private static func duration(_ seconds: Double) -> Duration {
-        .nanoseconds(Int64(saturating: min(max(0, seconds), 1e8) * 1e9))
-    }
 }

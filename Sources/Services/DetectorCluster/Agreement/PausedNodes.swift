@@ -15,6 +15,8 @@ struct PausedNodes: Sendable {
         /// When it was paused, or was found to be away. A later heartbeat is a sign of life.
         var since: Instant
         var nextCheck: Instant
+        /// The timeout after which it was found to be away.
+        var timeout: Duration?
     }
     private var nodes: [NodeIdentity: Entry] = [:]
 
@@ -23,6 +25,16 @@ struct PausedNodes: Sendable {
 
     /// Nil if the node's verdict is up to date.
     subscript(node: NodeIdentity) -> State? { nodes[node]?.state }
+
+    /// Adds to an opinion that the node is away at this level, if it is.
+    func amend(_ opinion: inout Opinion, on node: NodeIdentity, level: Int) {
+        guard let entry = nodes[node], entry.state == .away else { return }
+        opinion.isAway = true
+        let stated = opinion.timeouts
+        opinion.timeouts = opinion.levels.indices.map {
+            stated?[$0] ?? ($0 == level ? entry.timeout?.nanoseconds.seconds : nil)
+        }
+    }
 
     mutating func insert(_ node: NodeIdentity, at now: Instant) {
         nodes[node, default: Entry(since: now, nextCheck: now)].nextCheck = now
@@ -54,7 +66,7 @@ struct PausedNodes: Sendable {
             // Not later than a minute, so that the end of the pause is noticed.
             nodes[node]?.nextCheck = max(entry.nextCheck, min(deadline ?? silence.at, silence.at + .seconds(60)))
         } else if let deadline, deadline < silence.at, entry.state != .away {
-            nodes[node] = Entry(state: .away, since: silence.at, nextCheck: entry.nextCheck)
+            nodes[node] = Entry(state: .away, since: silence.at, nextCheck: entry.nextCheck, timeout: timeout)
         }
         return self[node] != entry.state
     }

@@ -6,8 +6,9 @@ struct WatchedShards: Sendable {
     enum Need: Hashable, Sendable {
         /// This detector hears it, and an owner does not yet.
         case handover
-        /// This detector has heard it, and an owner has waited for it in vain. That lasts through the node's outages.
-        case missed(byAll: Bool)
+        /// This detector has heard it, and an owner has waited for it in vain, which lasts through the node's outages. Or this
+        /// detector hears it, and all owners have lost it.
+        case missed
         /// The cluster trusts it, an owner has waited for it in vain, and no detector hears it. It may only know other detectors.
         case search(since: Instant)
     }
@@ -28,9 +29,6 @@ struct WatchedShards: Sendable {
     var needingNodes: some Sequence<NodeIdentity> { needs.keys }
     func need(of node: NodeIdentity) -> Need? { needs[node]?.need }
     mutating func note(_ need: Need?, of node: NodeIdentity, in shard: UInt8) { needs[node] = need.map { ($0, shard) } }
-
-    /// The nodes that this detector has heard, and none of their owners.
-    var unreached: [NodeIdentity] { needs.compactMap { $1.need == .missed(byAll: true) ? $0 : nil } }
 
     mutating func own(_ shards: Set<UInt8>, at now: Instant) {
         var next: [UInt8: Instant?] = (ends ?? [:]).mapValues { $0 ?? now + Self.handover }

@@ -131,13 +131,11 @@ struct ClusterIncidents: Sendable {
             advice:
                 "only a detector that is gone has had their heartbeats. Start it, let the nodes send to all detectors, or forget them"
         )
-        let tie = Blindness.sentence(
-            undecidedOn: member.doubts.ties.lasting, advice: "the votes are even, and 'phi explain' shows them")
         return [
             .blindness(.missingMember, redundancy.missingDetectors(of: status.name)),
             .blindness(.impairedMember, redundancy.impairedDetectors),
             .blindness(.missingEtcdMember, etcd.missingMembers),
-            .blindness(.undecided, unheard ?? tie),
+            .blindness(.undecided, unheard),
             .holdsOfCluster(member.view.holds.keys.sorted().map(\.heldGroup)),
         ]
     }

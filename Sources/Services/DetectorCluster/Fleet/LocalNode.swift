@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiDetectorService
 import PhiHeartbeatProtocol
 
 /// What this detector's own events have said about a node.
@@ -16,6 +17,12 @@ struct LocalNode: Sendable {
     var heardAtRevision: Int64 = 0
     /// Since when a heartbeat is awaited that is newer than this revision.
     var awaited: (since: Instant, revision: Int64)?
+    /// The last arrival that the detector has reported, if this start of the node can come back after a goodbye.
+    private(set) var heardAt: Instant?
+    /// That of the last heartbeat before its suspicion.
+    private var lastSequence: UInt32?
+    /// In Unix nanoseconds; nil unless the node has left.
+    private var leftAt: Int64?
     /// While the detector suspects a node whose goodbye only others received.
     var missedGoodbye: MissedGoodbye?
 
@@ -32,9 +39,16 @@ struct LocalNode: Sendable {
     var opinion: Opinion? {
         let verdict = transitions[0]?.to ?? .new
         guard ![.new, .learning].contains(verdict), verdict != .forgotten || isHeard else { return nil }
-        return Opinion(
+        var opinion = Opinion(
             incarnation: incarnation, life: life, isHeard: isHeard,
             levels: transitions.map { .init(verdict: $0?.to ?? .new, cause: $0?.cause, policy: $0?.policy) })
+        guard transitions[0]?.isJob == false else { return opinion }
+        opinion.leftAt = leftAt
+        if verdict == .suspected {
+            opinion.timeouts = transitions.map { $0?.to == .suspected ? $0?.timeout : nil }
+            opinion.sequence = lastSequence
+        }
+        return opinion
     }
     var isForgotten: Bool { transitions[0]?.to == .forgotten }
 
@@ -65,9 +79,22 @@ struct LocalNode: Sendable {
             isHeard = true
         }
         transitions[level] = OwnTransition(transition, packer: &packer)
-        incarnation = transition.incarnation
+        if level == 0 { leftAt = transition.to == .left ? transition.place.at.unixNanoseconds : nil }
+        follow(incarnation: transition.incarnation)
         life = transition.life
         labels = transition.labels
+    }
+
+    mutating func note(_ silence: ClusterLink.Silence) {
+        guard silence.incarnation == incarnation else { return }
+        if silence.isGone { lastSequence = silence.sequence }
+        if !silence.isNumberedBySender { heardAt = silence.lastArrival ?? heardAt }
+    }
+
+    private mutating func follow(incarnation new: UInt32) {
+        guard exchange(&incarnation, with: new) != new else { return }
+        heardAt = nil
+        lastSequence = nil
     }
 
     mutating func apply(relabelling notice: NodeNotice) { labels = notice.labels }
@@ -75,6 +102,8 @@ struct LocalNode: Sendable {
     /// A node that is back before its timeout stays trusted, without a transition.
     mutating func apply(restart notice: NoticeMessage) {
         guard case .restarted(let restart) = notice.meaning, let new = restart.newIncarnation else { return }
-        (incarnation, life, labels) = (new, restart.life, notice.labels)
+        follow(incarnation: new)
+        life = restart.life
+        labels = notice.labels
     }
 }

@@ -67,7 +67,9 @@ struct ClusterPart: Sendable {
     var nextStep: Instant {
         let canVote =
             mayWrite && contact.writers(in: member.view, at: now).contains(.votes) && sharing.records.isCaughtUp
-        return canVote && member.hasWork ? now : contact.nextAttempt(after: now) ?? now + .milliseconds(100)
+        if canVote, member.hasWork { return now }
+        let usual = contact.nextAttempt(after: now) ?? now + .milliseconds(100)
+        return contact.isWatching ? max(now, min(usual, member.waits.answers.nextCheck)) : usual
     }
 
     private var time: Timestamp { clock.time(of: now) }
@@ -304,19 +306,21 @@ struct ClusterPart: Sendable {
     }
 
     private mutating func noteProblems() {
-        let reports = participation.takesPart ? member.view.reports.sorted { $0.key < $1.key } : []
+        guard participation.takesPart else {
+            return participation.note(problems: ownProblems, warnings: [], at: now, into: &effects)
+        }
+        let reports = member.view.reports.sorted { $0.key < $1.key }
         var problems = ownProblems + reports.filter { $0.key != member.name }.flatMap(\.value.problems)
-        if participation.takesPart, let problem = member.problem { problems.append(problem) }
-        if participation.takesPart, standing.isBehind(at: now) {
+        if standing.isBehind(at: now) {
             problems.append("this detector gets the changes in etcd late, so its verdicts may be out of date")
         }
-        var warnings = [member.warning] + reports.map(\.value.warning)
-        if participation.takesPart {
-            let redundancy = Redundancy(view: member.view, time: time)
-            participation.standing.hasSoundPeers = redundancy.covers(member.name)
-            warnings += [redundancy.reboots, etcdHealth.missingMembers]
-        }
-        participation.note(problems: problems, warnings: warnings.compactMap(\.self), at: now, into: &effects)
+        let redundancy = Redundancy(view: member.view, time: time)
+        participation.standing.hasSoundPeers = redundancy.covers(member.name)
+        let differences = Differences(in: member.view, from: condition.settings)
+        participation.status.differences = differences.problems
+        let warnings = reports.map(\.value.warning) + [redundancy.reboots, etcdHealth.missingMembers]
+        participation.note(
+            problems: problems, warnings: warnings.compactMap(\.self) + differences.warnings, at: now, into: &effects)
     }
 
     private var ownProblems: [String] {
@@ -338,8 +342,8 @@ struct ClusterPart: Sendable {
         participation.status.shards = member.shards.count
         participation.status.members = view?.detectors.keys.sorted()
         participation.status.sender = view?.sender.value
-        guard view == nil || status.differences == nil || now >= nextTick else { return }
-        participation.status.differences = view?.differences(from: condition.settings)
+        guard view == nil || status.differences == nil else { return }
+        participation.status.differences = view.map { Differences(in: $0, from: condition.settings).problems }
     }
 
     // MARK: To etcd
@@ -381,12 +385,11 @@ struct ClusterPart: Sendable {
                 parts = [write]
             }
         case .detector:
+            let targets = condition.targets.write(for: member, maxBytes: limits.bytes)
+            if let targets { return member.fenced([targets]) }
             if let report = changedReport() {
-                parts = [
-                    Transaction(operations: [
-                        .put(member.keys.report(of: member.name), json: report, lease: member.lease)
-                    ])
-                ]
+                let key = member.keys.report(of: member.name)
+                parts = [Transaction(operations: [.put(key, json: report, lease: member.lease)])]
             }
             if sharing.mayVote, let write = sender.write(for: member, maxBytes: limits.bytes, at: now) {
                 parts.append(write)
@@ -398,12 +401,9 @@ struct ClusterPart: Sendable {
     /// Nil if the others know all that it has to say.
     private mutating func changedReport() -> MemberReport? {
         let report = MemberReport(
-            clock: clock.reading(after: member.view.revision, at: now), hasReceivers: !condition.receivers.isEmpty,
-            problems: ownProblems + sender.problems(of: member.name), warning: sender.warning(of: member),
-            troubles: condition.troubles, silentCarriers: condition.silentCarriers)
-        var stored = member.view.reports[member.name]
-        stored?.clock = report.clock
-        return clock.owesReading || stored != report ? report : nil
+            of: member, sender, condition, problems: ownProblems,
+            clock: clock.reading(after: member.view.revision, at: now))
+        return clock.owesReading || report.hasNews(after: member.view.reports[member.name]) ? report : nil
     }
 
     // MARK: To the state folder

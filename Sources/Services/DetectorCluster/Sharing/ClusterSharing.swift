@@ -231,16 +231,4 @@ extension ClusterView {
         return votes
     }
 
-    /// A sentence for each detector that would judge or alert differently.
-    func differences(from own: [String: String]) -> [String] {
-        detectors.sorted { $0.key < $1.key }.compactMap { name, registration in
-            guard let theirs = registration.value?.settings else {
-                return
-                    "the detector \(name) is older than version 0.5: upgrade it, and until then give it each pause and tune too"
-            }
-            let keys = Set(own.keys).union(theirs.keys).filter { own[$0] != theirs[$0] }.sorted().joined(
-                separator: ", ")
-            return keys.isEmpty ? nil : "the detector \(name) has other settings than this one: compare \(keys)"
-        }.map(\.escapingControls)
-    }
 }

@@ -16,7 +16,7 @@ package struct HeartbeatCall: Hashable, Sendable {
     package var isForwarded = false
 
     var peer: NodeAddresses.Peer? {
-        address.map { NodeAddresses.Peer(address: $0, role: isForwarded ? .proxy : .node) }
+        address.map { NodeAddresses.Peer(address: $0, role: isForwarded ? .proxy : .caller) }
     }
 
     package init(

@@ -10,6 +10,7 @@ package final class ClusterLink: Sendable {
     package let reports: Mailbox<Report>
     /// A fingerprint of each setting that all detectors should share.
     package let settings = Mutex<[String: String]>([:])
+    package let targets = Mutex(TargetList())
     package let clock: AgreedClock
     let receivers: Mutex<[ReceiverStatus]>
     let troubles = Mutex<[String]>([])
@@ -40,6 +41,7 @@ package final class ClusterLink: Sendable {
         condition.heldGroups = turn.heldGroups
         condition.silentCarriers = turn.silentCarriers
         condition.settings = settings.withLock { $0 }
+        condition.targets = targets.withLock { $0 }
         condition.receivers = receivers.withLock { $0 }
         condition.troubles = troubles.withLock { $0 }
         return condition

@@ -16,7 +16,7 @@ extension ClusterLink {
         case paused([NodeIdentity])
         /// The plan of pauses has changed.
         case pauses(PlannedPauses)
-        /// The answer to `reportSilence`; nil if the detector does not know the node.
+        /// The answer to `reportSilence`, which also precedes each suspicion; nil if the detector does not know the node.
         case silence(NodeIdentity, Silence?)
         /// The notice about a time in which no detector listened.
         case downtime(NoticeMessage)
@@ -90,23 +90,6 @@ extension ClusterLink {
         }
     }
 
-    /// What the detector knows of a node beyond its verdicts.
-    package struct Silence: Sendable {
-        package let at: Instant
-        /// Nil if it is not known.
-        package let lastArrival: Instant?
-        package let isPaused: Bool
-        /// How soon it must be back after a goodbye; nil unless the configuration expects it.
-        package let joinWithin: Duration?
-        /// A deadline passes without a suspicion while the node is paused.
-        package let levels: [(timeout: Duration?, deadline: Instant?, isSuspected: Bool)]
-
-        package init(_ status: NodeStatus, joinWithin: Duration?, at now: Instant) {
-            (at, isPaused, self.joinWithin) = (now, status.pause != nil, joinWithin)
-            lastArrival = status.isSilenceMinimum ? nil : status.lastArrival
-            levels = status.levels.map { ($0.timeout.map { .nanoseconds($0) }, $0.deadline, $0.verdict == .suspected) }
-        }
-    }
     /// How the detector is doing.
     package struct Condition: Sendable {
         package var listening = Listening.yes
@@ -116,6 +99,7 @@ extension ClusterLink {
         package var silentCarriers: [Carrier]?
         /// A fingerprint of each setting that all detectors should share.
         package var settings: [String: String] = [:]
+        package var targets = TargetList()
         package var receivers: [ReceiverStatus] = []
         /// A sentence for each open incident about the detector itself, such as a full disk.
         package var troubles: [String] = []

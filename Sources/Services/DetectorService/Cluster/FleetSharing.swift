@@ -48,7 +48,7 @@ struct Adoption {
             if fleet.replay(history, listeningSince: nil, at: now) { jobs.append(history.node.key) }
         case .adoptLabels(let node, let instant): fleet.adoptLabels(of: node, unlessHeardAfter: instant, at: now)
         case .reportSilence(let node):
-            let silence = fleet.silence(of: node, at: now)
+            let silence = ClusterLink.Silence(of: node, in: fleet, at: now)
             fleet.sharing?.report(.silence(node, silence))
         case .reportJob(let node):
             let record = fleet.record(ofJob: node)

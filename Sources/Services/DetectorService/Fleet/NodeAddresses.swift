@@ -6,7 +6,8 @@ import PhiPlatform
 struct NodeAddresses: Sendable {
     /// The other end of a connection.
     struct Peer: Hashable {
-        enum Role { case node, proxy, carrier }
+        /// A `node` sends by ZeroMQ, and a `caller` by HTTP.
+        enum Role { case node, caller, proxy, carrier }
         var address: String
         var role: Role
     }
@@ -35,7 +36,7 @@ struct NodeAddresses: Sendable {
         // A socket for both kinds of address gives those of IPv4 in the form of IPv6.
         let host = peer.address.hasPrefix("::ffff:") ? String(peer.address.dropFirst(7)) : peer.address
         switch peer.role {
-        case .node: return Self.unlessLoopback(host)
+        case .node, .caller: return Self.unlessLoopback(host)
         case .proxy: return SharedAddress(host, isProxy: true)
         case .carrier: return nil
         }

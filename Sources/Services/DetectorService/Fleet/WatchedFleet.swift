@@ -204,7 +204,10 @@ struct WatchedFleet: ~Copyable {
             while let node = released.popLast() { forgetLabels(ifUnknown: node) }
         }
         guard !events.isEmpty else { return nil }
-        if sharing != nil { noteChangedJobs(in: events) }
+        if sharing != nil {
+            noteChangedJobs(in: events)
+            for report in ClusterLink.Silence.reports(after: events, in: self, at: now()) { sharing?.report(report) }
+        }
         if !relabelled.isEmpty { omitRelabellingOfRestartedNodes(at: now()) }
         // Another thread owns them now: to keep their capacity would be to allocate as much again.
         return labelled(exchange(&events, with: []), at: now())
@@ -265,15 +268,6 @@ struct WatchedFleet: ~Copyable {
         guard !expected.contains(identity) else { return }
         apply(.noExpectation(NodeKey(of: identity), at: now))
         noteRelease(of: identity)
-    }
-
-    /// Nil if the node is unknown.
-    func silence(of identity: NodeIdentity, at now: Instant) -> ClusterLink.Silence? {
-        guard let status = detector.status(of: NodeKey(of: identity), at: now) else { return nil }
-        let rules = detector.configuration.rules[identity.group]
-        let time =
-            expected.contains(identity) || rules.isPermanent ? rules.joinWithin(forInterval: status.expected) : nil
-        return ClusterLink.Silence(status, joinWithin: time.map { .nanoseconds($0) }, at: now)
     }
 
     // MARK: Planned absences

@@ -19,6 +19,11 @@ extension WatchedFleet {
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
+        // In a cluster, the verdict that the detector shows may not be its own.
+        for (index, level) in answer.levels.enumerated() where level.state != node.levels[level.name]?.state {
+            answer.levels[index].state = node.levels[level.name]?.state
+            answer.levels[index].secondsLeft = nil
+        }
         answer.curve = detector.curve(of: status)
         answer.failure = failure(of: status)
         // A job has no lasting connection.

@@ -74,7 +74,8 @@ import Testing
         history.sendsOnlyToFirst = [history.nodes[3].identity]
         try history.wait(45)
         for member in history.members {
-            #expect(member?.problems.map { $0.text.prefix(34) } == ["only the detector d0 hears web/n3:"])
+            #expect(
+                member?.member?.part.status.warning?.hasPrefix("d1, d2 do not hear web/n3, which d0 hears:") == true)
         }
         history.members[0] = nil
         try history.wait(60)

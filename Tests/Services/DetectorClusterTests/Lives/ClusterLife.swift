@@ -62,9 +62,13 @@ struct ClusterLife {
             server.endLeases()
             for index in nodes.indices { beat(index) }
             for name in names { detectors[name]?.advance(to: now) }
-            repeat {
+            var isBusy = true
+            while isBusy, now < end {
                 server.now = now + .milliseconds(25)
-            } while names.filter({ detectors[$0]?.turn() == true }).count > 0 && now < end
+                isBusy = names.count { detectors[$0]?.turn() == true } > 0
+                // The last detector may have written something that the first has not read.
+                isBusy = isBusy || detectors.values.contains { $0.etcd.hasChanges }
+            }
             server.now = end
             checkWrites()
         }
@@ -138,7 +142,7 @@ struct ClusterLife {
             }
             if !isPresent { found.append("living: \(name) is absent") }
             let owners = detectors.values.first?.part.member.owners[node.key.firstByte] ?? []
-            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.part.member.warning == nil }) {
+            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.part.status.warning == nil }) {
                 found.append("unreported: \(name) reaches none of its owners")
             }
         }

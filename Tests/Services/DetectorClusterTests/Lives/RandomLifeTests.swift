@@ -11,4 +11,12 @@ import Testing
         #expect(
             life.world.broken.isEmpty, "\(life.world.broken.first ?? "")\n\(life.world.story.joined(separator: "\n"))")
     }
+
+    @Test(arguments: historySeeds(20, quickly: 4)) func `trusts a node while one detector hears it, and no longer`(
+        seed: UInt64
+    ) throws {
+        var life = try ReachLife(seed: seed)
+        let broken = try life.run()
+        #expect(broken == nil, "\(life.world.story.joined(separator: "\n"))")
+    }
 }
