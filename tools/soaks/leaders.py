@@ -18,6 +18,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from etcd import Etcd, below, encoded
 from harness import Program, until
 from live import Cable, Run, call, quantile
+from packaged.earlier import earlier_program
 from served import HTTPDetector
 
 PREFIX = "/phi/shop/"
@@ -295,4 +296,28 @@ def lives(run: Run) -> None:
           f"{len(times)} deaths in the feed, {quantile(times, 0.5):.1f} s (p50) and {max(times):.1f} s (max) after the faults ended")
 
 
-Run(__doc__).main(endings, readers, lives)
+def upgrade(run: Run) -> None:
+    """a cluster of version 0.8.0 is upgraded one detector at a time, and then its leader dies"""
+    present, run.phi = run.phi, str(earlier_program(run.folder / "source", "b2c2faf2"))
+    world = World(run)
+    run.phi = present
+    for detector in world.detectors:
+        world.until_calm()
+        before = jobs(run)
+        detector.program.stop()
+        detector.line[0] = present
+        detector.start()
+        detector.program.line("joined the cluster")
+        leader = world.until_calm()
+        run.expect(jobs(run) == before, "the job of the leader goes on")
+        start = time.monotonic()
+        leader.beat.kill()
+        until("the next leader", lambda name=leader.name: world.etcd.values(PREFIX + "leader/").get("g", {}).get("node", name) != name)
+        print(f"  the next node leads after {time.monotonic() - start:.1f} s")
+        leader.start()
+    world.until_calm()
+    run.expect(all(job[0] == "alone" for job in jobs(run)), "no two jobs overlap")
+    check_tokens(run, [(int(job[2]), job[1]) for job in jobs(run)])
+
+
+Run(__doc__).main(endings, readers, lives, upgrade)
