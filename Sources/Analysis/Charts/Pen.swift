@@ -9,7 +9,7 @@ package enum Pen: Hashable, Sendable {
     /// Reading aids.
     case faint
 
-    package static let others = 9
+    package static let others = 10
 
     var cssClass: String {
         switch self {

@@ -7,15 +7,18 @@ package struct ComparisonResults: Sendable, Encodable {
         package var name: String
         /// Number of judged heartbeats.
         package var samples: Int
+        /// Number of all fresh heartbeats.
+        package var heartbeats: Int
         package var curves: [ParetoCurve]
         /// Calibration of the adaptive φ, where it is significant.
         package var calibration: [Calibration]
 
-        private enum Keys: String, CodingKey { case name, samples, curves, calibration }
+        private enum Keys: String, CodingKey { case name, samples, heartbeats, curves, calibration }
         package func encode(to encoder: any Encoder) throws {
             var object = encoder.container(keyedBy: Keys.self)
             try object.encode(name, forKey: .name)
             try object.encode(samples, forKey: .samples)
+            try object.encode(heartbeats, forKey: .heartbeats)
             try object.encode(curves, forKey: .curves)
             try object.encode(calibration.map(EncodedCalibration.init), forKey: .calibration)
         }
@@ -42,6 +45,11 @@ package struct ComparisonResults: Sendable, Encodable {
     /// Nil if no trace is long enough.
     package var oneSetting: OneSettingTable? { OneSettingTable(settings) }
 
+    /// The share of all heartbeats that were judged, 0 ... 1. The others belong to the warm-up of their node, or end an outage.
+    package var judgedShare: Double {
+        Double(traces.map(\.samples).reduce(0, +)) / Double(max(1, traces.map(\.heartbeats).reduce(0, +)))
+    }
+
     package static let baselineNames = DetectorRegistry.compared.map(\.name)
 
     package init() {}
@@ -49,7 +57,7 @@ package struct ComparisonResults: Sendable, Encodable {
     package mutating func add(_ comparison: DetectorComparison) {
         traces.append(
             Trace(
-                name: comparison.name, samples: comparison.samples,
+                name: comparison.name, samples: comparison.samples, heartbeats: comparison.heartbeats,
                 curves: [comparison.adaptive] + comparison.baselines,
                 calibration: comparison.calibration))
         cells += comparison.cells
@@ -70,6 +78,7 @@ package struct ComparisonResults: Sendable, Encodable {
         case interval = "geometric_mean_interval"
         case worst
         case oneSetting = "one_setting"
+        case judgedShare = "judged_share"
     }
     package func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: Keys.self)
@@ -80,5 +89,6 @@ package struct ComparisonResults: Sendable, Encodable {
         try object.encode(cells.resampledGeometricMean, forKey: .interval)
         try object.encode(cells.worst?.ratio, forKey: .worst)
         try object.encode(oneSetting, forKey: .oneSetting)
+        try object.encode(judgedShare, forKey: .judgedShare)
     }
 }

@@ -18,6 +18,8 @@ package struct DetectorComparison: Sendable {
     package let holdOut: [HoldOutCell]
     /// Number of judged heartbeats.
     package let samples: Int
+    /// Number of all fresh heartbeats.
+    package let heartbeats: Int
     /// Nil if the trace has too few heartbeats, or no interval.
     package let settings: SettingCosts?
 
@@ -49,6 +51,7 @@ package struct DetectorComparison: Sendable {
         let plan = runner.plan
         name = trace.name
         samples = passes[0].samples
+        heartbeats = trace.heartbeats.count
         calibration = Calibration.significant(passes[0].phis)
         self.adaptive = adaptive.curve(plan, counting: plan.whole)
         self.baselines = baselines.map { $0.curve(plan, counting: plan.whole) }

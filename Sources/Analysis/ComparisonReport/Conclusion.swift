@@ -11,7 +11,8 @@ extension ComparisonResults {
     /// What was compared, and how Phi's timeout differs from that of the best other detector at an equal rate of false suspicions.
     package var conclusion: [String] {
         var sentences = [
-            "Phi's adaptive detector was compared with \(Self.baselineNames.count) others on \(counted(traces.count, "trace"))."
+            "Phi's adaptive detector was compared with \(Self.baselineNames.count) others on \(counted(traces.count, "trace")).",
+            coverage,
         ]
         if let table = oneSetting, let ratio = table.rows[0].ratio, let best = table.bestTitle(in: table.rows[0]) {
             sentences.append(
@@ -28,6 +29,18 @@ extension ComparisonResults {
         return sentences + [
             "With each detector tuned for each trace and rate, Phi's timeout is \(Self.phrase(tuned)) that of the best other one."
         ]
+    }
+
+    /// How much of the traces the result rests on.
+    private var coverage: String {
+        let judged = traces.map(\.samples).reduce(0, +)
+        let all = traces.map(\.heartbeats).reduce(0, +)
+        let percent = (100 * judgedShare).rounded(.down).decimals(0)
+        let share =
+            "The comparison judged \(judged) of \(counted(all, "heartbeat")) (\(percent) %), because it leaves out outages "
+            + "and the first \(DetectorComparison.warmUp) heartbeats of each node."
+        guard judgedShare < 0.5 else { return share }
+        return "\(share) So the result may not hold for the rest, which 'phi replay' judges too."
     }
 
     private static func phrase(_ ratio: Double) -> String {

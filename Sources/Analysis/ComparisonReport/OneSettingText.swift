@@ -39,7 +39,7 @@ package struct OneSettingText {
             "\(weights)\(leftOut > 0 ? " (\(leftOut) left out)" : ""), after the first \(DetectorComparison.warmUp) heartbeats "
                 + "of each node. Timeouts are means, in intervals of the node.",
             "A heartbeat after its deadline is a false suspicion (mistake), unless Phi's default level 'evict' calls the silence an outage.",
-            "Each of \(table.baselines.count.spelledOut) baselines has its best window, and the one parameter that gives the same rate on the whole "
+            "Each of \(table.baselines.count.spelledOut) baselines has its best window or maximum, and the one parameter that gives the same rate on the whole "
                 + "set, chosen in hindsight.",
             "Below a ratio of 1, all of them need a longer timeout. A ratio needs \(Int(ComparisonCell.minMistakes)) false suspicions, and its "
                 + "90 % interval needs \(OneSettingTable.minTracesToResample) traces.",

@@ -13,18 +13,23 @@ package enum DetectorRegistry {
         /// Place among the compared baselines: its order in tables, its colour and dash pattern in charts. Nil if it is
         /// not one of them.
         package let place: Int?
-        /// The numbers of gaps with which a comparison tries it; only nil if it keeps no window.
+        /// The values of a second parameter with which a comparison tries it; only nil if it has none. That parameter is usually
+        /// the number of gaps in its window.
         package let windows: [Int?]
+        /// What titles call the second parameter.
+        fileprivate let windowName: String
         private let sweep: (@Sendable (_ interval: Double, _ window: Int, ParameterGrid) -> ParameterSweep)?
 
         /// - Parameter sweep: The values to compare on a trace whose nodes have this interval, in nanoseconds; nil: the
         ///   detector has no parameter to compare by.
         fileprivate init<Parameters: DetectorParameters>(
-            _ parameters: Parameters, presets: [Preset] = [], place: Int? = nil, hasWindow: Bool = true,
+            _ parameters: Parameters, presets: [Preset] = [], place: Int? = nil, windows: [Int?] = [32, 200, 1000],
+            windowName: String = "window",
             sweep: (@Sendable (_ interval: Double, _ window: Int, ParameterGrid) -> ParameterSweep)? = nil
         ) {
             name = Parameters.detectorName
-            windows = hasWindow ? [32, 200, 1000] : [nil]
+            self.windows = windows
+            self.windowName = windowName
             self.presets = presets.isEmpty ? [Preset([name], parameters)] : presets
             (self.place, self.sweep) = (place, sweep)
         }
@@ -47,7 +52,7 @@ package enum DetectorRegistry {
         }
     }
 
-    package static let adaptive = Entry(AdaptiveModel.Parameters(), hasWindow: false) { _, _, _ in
+    package static let adaptive = Entry(AdaptiveModel.Parameters(), windows: [nil]) { _, _, _ in
         .policies(.adaptive(), .price, prices)
     }
 
@@ -58,7 +63,7 @@ package enum DetectorRegistry {
         Entry(NormalModel.Parameters(), place: 1) { _, window, grid in
             .policies(DetectorSpec(NormalModel.Parameters(window: window, floor: 0)), .phi, grid.phis)
         },
-        Entry(FixedModel.Parameters(), place: 0, hasWindow: false) { interval, _, grid in
+        Entry(FixedModel.Parameters(), place: 0, windows: [nil]) { interval, _, grid in
             .varying(grid.geometric(0.9, 500, 60)) { (parameters: inout FixedModel.Parameters, multiple) in
                 parameters.timeout = .parameter(multiple * interval)
             }
@@ -121,6 +126,14 @@ package enum DetectorRegistry {
                 parameters.factor = factor
             }
         },
+        // It keeps no window. But its maximum limits how few mistakes it can make, so it gets the best of several.
+        Entry(PeaksModel.Parameters(), place: 9, windows: [15, 30, 60], windowName: "maximum") { interval, maximum, grid in
+            .varying(grid.geometric(1, 16, 30)) { (parameters: inout PeaksModel.Parameters, factor) in
+                parameters.factor = factor
+                parameters.maximum = Double(maximum)
+                parameters.interval = .parameter(interval)
+            }
+        },
         Entry(SelfTuningModel.Parameters()),
     ]
 
@@ -134,7 +147,8 @@ package enum DetectorRegistry {
     package static func title(of name: String, window: Int? = nil) -> String {
         let system = entry(named: name)?.names.dropFirst().first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
         let title = system.map { "\($0) (\(name))" } ?? name
-        return window.map { "\(title), window \($0)" } ?? title
+        guard let window else { return title }
+        return "\(title), \(entry(named: name)?.windowName ?? "window") \(window)"
     }
 
     static func spec(named name: String) -> DetectorSpec? {

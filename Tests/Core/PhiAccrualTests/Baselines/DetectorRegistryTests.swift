@@ -20,14 +20,14 @@ import Testing
         let declarations = try Self.texts(in: "Sources/Core/PhiAccrual", ofType: "swift").flatMap { text in
             text.matches(of: /package struct (\w+): (?:Arrival|Baseline)Model/).map { String($0.output.1) }
         }
-        #expect(declarations.count == 11)
+        #expect(declarations.count == 12)
         #expect(DetectorRegistry.all.map { Self.nameOfModel($0.spec.parameters) }.sorted() == declarations.sorted())
     }
     @Test func `gives each model and preset a unique name`() {
         #expect(
             DetectorSpec.names == [
                 "adaptive", "normal", "fixed", "logistic", "akka", "pekko", "hazelcast", "exponential", "cassandra",
-                "chitchat", "chen", "bertier", "two-window", "empirical", "longest", "self-tuning",
+                "chitchat", "chen", "bertier", "two-window", "empirical", "longest", "peaks", "self-tuning",
             ])
         #expect(Set(DetectorSpec.names).count == DetectorSpec.names.count)
         for entry in DetectorRegistry.all { #expect(entry.spec.description.split(separator: ",")[0] == entry.name) }
@@ -38,7 +38,7 @@ import Testing
         #expect(DetectorRegistry.all.filter { $0.place == nil }.map(\.name) == ["adaptive", "self-tuning"])
         for entry in DetectorRegistry.compared {
             let sweep = try #require(entry.sweep(interval: 1e8))
-            let count = entry.name == "longest" ? 30 : 60
+            let count = ["longest", "peaks"].contains(entry.name) ? 30 : 60
             #expect(sweep.labels.count == count && Set(sweep.labels).count == count, "\(entry.name)")
             #expect(sweep.passes.reduce(0) { $0 + $1.policies.count } == count)
         }
