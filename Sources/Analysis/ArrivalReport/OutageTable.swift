@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiCharts
 import PhiEvaluation
 
-/// Writes the instants of a replay: as dates if its file has them, and otherwise as the time since its start.
+/// Writes the instants of a replay: as dates with their zone if its file has dates, and otherwise as the time since its start.
 package struct ReplayClock {
     private let start: Int64  // ns
     /// Nil without dates.
@@ -20,43 +20,73 @@ package struct ReplayClock {
 
     package func text(_ instant: Int64) -> String {
         guard let zone else { return "\(max(0, instant.subtractingSaturated(start)).seconds.decimals(1)) s" }
-        return zone.reading(at: instant / 1_000_000_000)
+        return "\(zone.reading(at: instant / 1_000_000_000)) \(zone.name)"
     }
-
-    var explanation: String { zone.map { "The time zone is \($0.name)." } ?? "Times count from the start." }
 }
 
-/// The list of outages on the page of a replay.
-struct OutageTable {
+/// The outages of a replay, with the same cells for the terminal and for the page.
+package struct OutageTable {
+    /// In order of time. The list may have only the longest ones.
     let outages: [ReplayedOutage]
-    /// The list may have only the longest ones.
-    let total: Int
+    private let total: Int
+    let endOfInput: Int64  // ns
     let clock: ReplayClock
 
-    /// A longer list is folded, so that the charts stay in view.
-    private static let maxUnfolded = 20
+    private static let maxLongest = 5
 
+    package init(_ outages: [ReplayedOutage], total: Int, endOfInput: Int64, clock: ReplayClock) {
+        self.outages = outages
+        self.total = total
+        self.endOfInput = endOfInput
+        self.clock = clock
+    }
+
+    /// The longest outages in order of time, with a head. Empty without outages.
+    package var longest: [[String]] {
+        let byLength = outages.indices.sorted {
+            outages[$0].length(until: endOfInput) > outages[$1].length(until: endOfInput)
+        }
+        let chosen = byLength.prefix(Self.maxLongest).sorted().map { outages[$0] }
+        return table(of: chosen, titled: chosen.count < total ? "longest outages" : "outage of")
+    }
+
+    func name(of outage: ReplayedOutage) -> String { outage.isShared ? "all nodes" : outage.node.escapingControls }
+
+    func length(of outage: ReplayedOutage) -> String {
+        (outage.end == nil ? "at least " : "") + outage.length(until: endOfInput).formattedDuration
+    }
+
+    private func table(of outages: [ReplayedOutage], titled title: String) -> [[String]] {
+        let rows = outages.map {
+            [name(of: $0), clock.text($0.lastHeard), $0.end.map(clock.text) ?? "not heard again", length(of: $0)]
+        }
+        return rows.isEmpty ? [] : [[title, "last heard", "back", "length"]] + rows
+    }
+
+    /// A longer list is folded, so that the charts stay in view.
     var markup: Markup {
         guard !outages.isEmpty else { return "" }
-        let rows = outages.map { outage -> Markup in
-            let length = outage.end?.subtractingSaturated(outage.lastHeard).seconds.formattedDuration
-            return """
-                <tr><th scope="row">\(outage.node.escapingControls)</th><td>\(clock.text(outage.lastHeard))</td>\
-                <td>\(outage.end.map(clock.text) ?? "not heard again")</td><td>\(length ?? "-")</td></tr>
+        let shown: Markup = "<h4>Outages: \(total)</h4>\n\(Markup.table(longest))"
+        guard outages.count > Self.maxLongest else { return shown }
+        let title = outages.count < total ? "The \(outages.count) longest outages" : "All outages"
+        return "\(shown)\(Markup.folded(title, .table(table(of: outages, titled: "outage of"))))"
+    }
+}
 
-                """
+extension Markup {
+    /// The first row is the head, and the first cell of each other row names that row.
+    static func table(_ cells: [[String]]) -> Markup {
+        let heads = (cells.first ?? []).map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
+        let rows = cells.dropFirst().map { row -> Markup in
+            "<tr><th scope=\"row\">\(row[0])</th>\(row.dropFirst().map { cell -> Markup in "<td>\(cell)</td>" })</tr>\n"
         }
-        let heads = ["node", "last heard", "back", "length"].map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
-        let title = "Outages: " + (rows.count < total ? "the \(rows.count) longest of \(total)" : "\(rows.count)")
-        let table: Markup = """
+        return """
             <div class="wide"><table>
             <thead><tr>\(heads)</tr></thead>
             <tbody>
             \(rows)</tbody>
             </table></div>
-            <p class="facts">\(clock.explanation)</p>
 
             """
-        return rows.count > Self.maxUnfolded ? .folded(title, table) : "<h4>\(title)</h4>\n\(table)"
     }
 }

@@ -11,11 +11,16 @@ package struct ReplayDigest {
         var timeouts = (sum: 0.0, count: 0)  // s
         var thresholds = (sum: 0.0, count: 0)  // of φ
         var mistakes = 0
+        /// The longest gap and the highest φ among the false suspicions.
+        var longestMistake = 0.0
+        var phiOfMistakes = 0.0
 
         mutating func merge(_ other: Period) {
             (longest, shortest, mistakes) = (
                 max(longest, other.longest), min(shortest, other.shortest), mistakes + other.mistakes
             )
+            longestMistake = max(longestMistake, other.longestMistake)
+            phiOfMistakes = max(phiOfMistakes, other.phiOfMistakes)
             if let reached = other.phi { phi = max(phi ?? 0, reached) }
             timeouts = (timeouts.sum + other.timeouts.sum, timeouts.count + other.timeouts.count)
             thresholds.sum += other.thresholds.sum
@@ -72,11 +77,16 @@ package struct ReplayDigest {
             periodLength *= 2
             periods = periods.reduce(into: [:]) { $0[$1.key / 2, default: Period()].merge($1.value) }
         }
-        periods[Int(time / periodLength), default: Period()].merge(
-            Period(
-                longest: gap.seconds, shortest: gap.seconds, phi: gap.phi,
-                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0),
-                thresholds: gap.thresholdPhi.map { ($0, 1) } ?? (0, 0), mistakes: gap.ending == .mistake ? 1 : 0))
+        var period = Period(
+            longest: gap.seconds, shortest: gap.seconds, phi: gap.phi, timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0),
+            thresholds: gap.thresholdPhi.map { ($0, 1) } ?? (0, 0))
+        if gap.ending == .mistake {
+            let late = gap.isLate ? gap : lateGaps[node]?.gap ?? gap
+            period.mistakes = 1
+            period.longestMistake = late.seconds
+            period.phiOfMistakes = late.phi ?? 0
+        }
+        periods[Int(time / periodLength), default: Period()].merge(period)
         lengths[Int((log(max(1e-9, gap.seconds)) / Self.resolution).rounded()), default: 0] += 1
         var before = lastGaps.removeValue(forKey: node) ?? []
         if gap.isLate { lateGaps[node] = Mistake(node: node, gap: gap, before: before) }

@@ -21,11 +21,11 @@ package struct ReplayPage {
 
     private let name: String
     private let data: Data
-    private let answer: [String]
+    private let answer: [[String]]
     private let doubts: [(name: String, value: String)]
     private let outages: OutageTable
-    private let advice: SuggestAnswer?
-    private let deaths: [(node: String, time: Double)]
+    private let suggestions: [SuggestAnswer.Suggestion]
+    private let notes: [String]
     private let facts: [(name: String, value: String)]
     private let quality: QualityReport
     private let digest: ReplayDigest
@@ -34,25 +34,23 @@ package struct ReplayPage {
     private static let maxNodes = 1000
 
     /// - Parameters:
+    ///   - answer: The sentences of each paragraph.
+    ///   - notes: The sentences about what to set, apart from the suggestions.
     ///   - doubts: What may be wrong in how the file was read, and how that was. It stands before all results.
     ///   - facts: What the command prints.
     package init(
-        name: String = "a trace", answer: [String] = [], advice: SuggestAnswer? = nil,
-        deaths: [(node: String, at: Int64)] = [],
-        doubts: [(name: String, value: String)] = [], outages: [ReplayedOutage] = [], clock: ReplayClock? = nil,
+        name: String = "a trace", answer: [[String]] = [], suggestions: [SuggestAnswer.Suggestion] = [],
+        notes: [String] = [], doubts: [(name: String, value: String)] = [], outages: OutageTable? = nil,
         data: Data = Data(), facts: [(name: String, value: String)],
         _ quality: QualityReport, _ digest: ReplayDigest
     ) {
         self.name = name
         self.data = data
         self.answer = answer
-        self.advice = advice
+        self.suggestions = suggestions
+        self.notes = notes
         self.doubts = doubts
-        self.outages = OutageTable(
-            outages: outages, total: quality.outages, clock: clock ?? ReplayClock(start: digest.start ?? 0))
-        self.deaths = deaths.prefix(Self.maxNodes).map {
-            ($0, max(0, $1.subtractingSaturated(digest.start ?? $1)).seconds)
-        }
+        self.outages = outages ?? OutageTable([], total: 0, endOfInput: 0, clock: ReplayClock(start: digest.start ?? 0))
         (self.facts, self.quality, self.digest) = (facts, quality, digest)
         periods = digest.periods.sorted { $0.key < $1.key }.map { (Double($0.key) * digest.periodLength, $0.value) }
     }
@@ -60,11 +58,11 @@ package struct ReplayPage {
     package var html: String {
         let reached = quality.calibration.filter { $0.expected >= 3 }
         let calibration: Chart? = reached.contains { $0.observed > 0 } ? Chart(reached) : nil
-        let reading: Markup =
-            doubts.isEmpty ? "" : "<h4 class=\"worse\">Check how the file was read</h4>\n\(Self.table(of: doubts))"
+        let hasDoubt = doubts.contains { $0.name == "doubt" }
+        let heading: Markup = hasDoubt ? "<h4 class=\"worse\">Check how the file was read</h4>\n" : ""
+        let reading: Markup = doubts.isEmpty ? "" : "\(heading)\(Self.table(of: doubts))"
         let body: Markup = """
-            \(reading)\(gaps?.wideFigure() ?? "")<p class="answer">\(answer.joined(separator: " "))</p>
-            \(suggestions)\(shownData)\(outages.markup)\(phi?.wideFigure() ?? "")\(nodes)\(mistakes)\
+            \(reading)\(paragraphs)\(advice)\(gaps?.wideFigure() ?? "")\(outages.markup)\(shownData)\(phi?.wideFigure() ?? "")\(nodes)\(mistakes)\
             \(Markup.folded("The distribution of gaps", Self.row(of: [survival, calibration])))\(Markup.folded("All figures", Self.table(of: facts)))
             """
         return Markup.document(title: "Replay of \(name.escapingControls)", body).text
@@ -78,18 +76,10 @@ package struct ReplayPage {
     }
 
     private var shownData: Markup {
-        guard let head = data.nodes.first else { return "" }
-        let heads = head.map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
-        let rows = data.nodes.dropFirst().map { row -> Markup in
-            "<tr><th scope=\"row\">\(row[0])</th>\(row.dropFirst().map { cell -> Markup in "<td>\(cell)</td>" })</tr>\n"
-        }
+        guard !data.nodes.isEmpty else { return "" }
         return """
             <h4>The data</h4>
-            <div class="wide"><table>
-            <thead><tr>\(heads)</tr></thead>
-            <tbody>
-            \(rows)</tbody>
-            </table></div>
+            \(Markup.table(data.nodes))\
             \(data.notes.map { note -> Markup in "<p>\(note)</p>\n" })\(data.rows.isEmpty ? "" : Self.table(of: data.rows))
             """
     }
@@ -99,28 +89,41 @@ package struct ReplayPage {
         return figures.isEmpty ? "" : "<div class=\"charts\">\n\(figures)</div>\n"
     }
 
-    private var suggestions: [Markup] {
-        guard let advice else { return [] }
-        let parts = advice.suggestions.map { suggestion -> Markup in
-            "<p>\(suggestion.sentences.joined(separator: " "))<br/><code>\(suggestion.command)</code></p>\n"
+    private var paragraphs: [Markup] { answer.map { "<p class=\"answer\">\($0.joined(separator: " "))</p>\n" } }
+
+    private var advice: [Markup] {
+        let parts = suggestions.map { suggestion -> Markup in
+            "<p class=\"answer\">\(suggestion.sentences.joined(separator: " "))<br/><code>\(suggestion.command)</code></p>\n"
         }
-        return parts + advice.notes.map { note -> Markup in "<p>\(note)</p>\n" }
+        return parts + notes.map { note -> Markup in "<p class=\"answer\">\(note)</p>\n" }
+    }
+
+    /// The seconds from the start of the charts to an instant.
+    private func time(of instant: Int64) -> Double {
+        max(0, instant.subtractingSaturated(digest.start ?? instant)).seconds
     }
 
     private var time: Axis {
-        let end = max((periods.last?.time ?? 0) + digest.periodLength, 1.02 * (deaths.last?.time ?? 0))
+        let end = max((periods.last?.time ?? 0) + digest.periodLength, time(of: outages.endOfInput))
         let start = outages.clock.zone == nil ? nil : digest.start.map(outages.clock.text)
         return Axis(secondsFrom: 0, to: end, label: "time since \(start ?? "the start")")
     }
 
-    /// A death ends no gap, so it gets a stroke through the whole chart.
-    private func deaths(from bottom: Double, to top: Double) -> [Mark] {
-        guard !deaths.isEmpty else { return [] }
-        let notes = deaths.map { Mark.NotedPoint(Point($0.time, top), "\($0.node.escapingControls) died") }
-        return [.strokes(deaths.map(\.time), from: bottom, to: top, .ink), .notedDots(notes, .ink)]
+    /// Each outage is a line from its start to its end, at the height of its length. Bands would hide the chart of a fleet.
+    private var outageMarks: [Mark] {
+        var lines: [Mark] = []
+        var dots: [Mark.NotedPoint] = []
+        for outage in outages.outages {
+            let length = outage.length(until: outages.endOfInput)
+            let start = Point(time(of: outage.lastHeard), length)
+            let end = Point(time(of: outage.end ?? outages.endOfInput), length)
+            let note =
+                "\(outages.name(of: outage)): \(outages.length(of: outage)), from \(outages.clock.text(outage.lastHeard))"
+            lines.append(.line([start, end], .outage))
+            dots.append(.init(start, note))
+        }
+        return lines + [.notedDots(dots, .outage)]
     }
-
-    private var legendOfDeaths: [Chart.LegendEntry] { deaths.isEmpty ? [] : [.init("death", .ink, .lineWithDots)] }
 
     private func suspicions(at height: (ReplayDigest.Period) -> Double) -> Mark {
         .notedDots(
@@ -139,21 +142,21 @@ package struct ReplayPage {
         return Chart(
             title: "φ over time", x: time, y: Axis(upTo: top, label: "highest φ of any node"),
             marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
-                .line(thresholds, .threshold), suspicions { min(top, $0.phi ?? 0) },
-            ] + deaths(from: 0, to: top),
+                .line(thresholds, .threshold), suspicions { min(top, $0.phiOfMistakes) },
+            ],
             legend: [
                 .init("φ", .accent), .init("mean threshold", .threshold),
                 .init("false suspicion", .mistake, .lineWithDots),
-            ] + legendOfDeaths)
+            ])
     }
 
     /// From the usual gap to the longest one: heartbeats that arrive together would stretch the axis to nanoseconds.
-    private func lengths(including timeout: Double?) -> Axis? {
+    private func lengths(including length: Double?) -> Axis? {
         let survival = digest.survival
         guard let longest = survival.last?.length, let usual = survival.last(where: { $0.share >= 0.5 })?.length else {
             return nil
         }
-        let (from, to) = (usual / 2, max(longest, timeout ?? 0) * 1.3)
+        let (from, to) = (usual / 2, max(longest, length ?? 0) * 1.3)
         return Axis(
             .logarithmic, from: from, to: to, label: "gap between heartbeats",
             ticks: Tick.durations(from: from, to: to, label: NumberFormatting.tick))
@@ -163,19 +166,19 @@ package struct ReplayPage {
         let timeouts = periods.filter { $0.gaps.timeouts.count > 0 }.map {
             Point($0.time, $0.gaps.timeouts.sum / Double($0.gaps.timeouts.count))
         }
-        guard let y = lengths(including: timeouts.map(\.y).max()) else { return nil }
+        let heights = timeouts.map(\.y) + outages.outages.map { $0.length(until: outages.endOfInput) }
+        guard let y = lengths(including: heights.max()) else { return nil }
         return Chart(
             title: "Gaps over time", x: time, y: y,
             marks: periods.map {
                 .strokes([$0.time], from: max(y.lower, $0.gaps.shortest), to: $0.gaps.longest, .accent)
             } + [
                 .dots(periods.map { Point($0.time, $0.gaps.longest) }, .accent), .line(timeouts, .threshold),
-                suspicions(at: \.longest),
-            ] + deaths(from: y.lower, to: y.upper),
+            ] + outageMarks + [suspicions(at: \.longestMistake)],
             legend: [
                 .init("gaps", .accent), .init("mean timeout", .threshold),
                 .init("false suspicion", .mistake, .lineWithDots),
-            ] + legendOfDeaths)
+            ] + (outages.outages.isEmpty ? [] : [.init("outage", .outage, .lineWithDots)]))
     }
 
     private var survival: Chart? {

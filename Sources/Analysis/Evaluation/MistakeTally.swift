@@ -12,7 +12,14 @@ package struct MistakeTally: Sendable {
     /// From the instants of the present run to those of `suspicions`, in nanoseconds.
     var clockOffset: Int64 = 0
 
-    private(set) var outages = OutageList()
+    /// Outages that failed checks show, and that have caused no suspicion. They are not in `counts`.
+    private(set) var unnoticedOutages = 0
+    private(set) var shared = SharedSilences()
+    /// What the first `maxEnded` suspicions were, and how long they lasted.
+    private(set) var ended: [SuspicionID: (ending: SuspicionEnding, seconds: Double)] = [:]
+    private var outageList = OutageList()
+
+    private static let maxEnded = 100_000
 
     private var endings: SuspicionEndings
     /// Of the runs of the detector before the present one.
@@ -20,6 +27,11 @@ package struct MistakeTally: Sendable {
     private var nodes: [NodeIdentity: (mistakes: Int, lastStart: Instant?)] = [:]
 
     package init(_ endings: SuspicionEndings) { self.endings = endings }
+
+    /// The longest outages, in order of time.
+    var outages: [ReplayedOutage] {
+        shared.marking(outageList.all { endings.suspicion(of: $0)?.ending ?? .outage == .outage })
+    }
 
     /// Call it before the first event.
     mutating func countAlerts(with waits: AlertWaits) { suspicions.waits = waits }
@@ -34,12 +46,15 @@ package struct MistakeTally: Sendable {
             suspicions.apply(.closed, of: change.node, at: change.at.nanoseconds.addingSaturated(clockOffset))
         }
         guard isJudged else { return nil }
-        let ended = endings.apply(event)
-        if case .transition(let change) = event, change.level == endings.level {
-            outages.apply(change, ending: ended?.ending, offset: clockOffset)
+        let result = endings.apply(event)
+        guard case .transition(let change) = event, change.level == endings.level else { return nil }
+        outageList.apply(change, ending: result?.ending, offset: clockOffset)
+        guard let (start, ending) = result else { return nil }
+        if ended.count < Self.maxEnded {
+            let id = SuspicionID(node: change.node.description, start: start.nanoseconds.addingSaturated(clockOffset))
+            ended[id] = (ending, change.at.nanoseconds.subtractingSaturated(start.nanoseconds).seconds)
         }
-        guard let (start, ending) = ended else { return nil }
-        guard ending == .mistake, case .transition(let change) = event else { return ending }
+        guard ending == .mistake else { return ending }
         let before = nodes[change.node]
         nodes[change.node] = ((before?.mistakes ?? 0) + 1, start)
         sums.count += 1
@@ -54,6 +69,33 @@ package struct MistakeTally: Sendable {
     /// For a silence whose cause the events do not show.
     mutating func noteOutage(of node: NodeIdentity) { endings.noteOutage(of: node) }
 
+    /// Makes a silence with a failed check an outage, whether or not the node is suspected. Call it before the node is heard again.
+    /// - Parameter end: Nil if the node is not heard again. Both instants are nanoseconds.
+    mutating func noteFailedCheck(of node: NodeIdentity, lastHeard: Int64, end: Int64?) {
+        guard let suspicion = endings.suspicion(of: node) else {
+            unnoticedOutages += 1
+            return outageList.add(ReplayedOutage(node: node.description, lastHeard: lastHeard, end: end))
+        }
+        endings.noteOutage(of: node)
+        // The node has not come back by itself from a stall. So no alert waits longer for it, and no suggestion covers it.
+        suspicions.apply(.evidence(grace: 0), of: node, at: suspicion.start.nanoseconds)
+        if let end { suspicions.apply(.closed, of: node, at: end) }
+    }
+
+    /// When the node's present suspicion began, in nanoseconds.
+    func startOfSuspicion(of node: NodeIdentity) -> Int64? { endings.suspicion(of: node)?.start.nanoseconds }
+
+    /// Blames the node's present suspicion on a silence of all nodes. Call it before the suspicion ends.
+    /// - Returns: Whether the suspicion no longer counts, because another one stands for that silence.
+    mutating func attributeSuspicion(of node: NodeIdentity, to silence: Range<Int64>) -> Bool {
+        guard let start = startOfSuspicion(of: node),
+            shared.add(SuspicionID(node: node.description, start: start), to: silence)
+        else { return false }
+        endings.discardSuspicion(of: node)
+        outageList.discardSuspicion(of: node)
+        return true
+    }
+
     mutating func noteLong(_ silence: Silence) { endings.noteLong(silence) }
 
     /// Goes on with another run of the detector, whose clock and levels may differ. Suspicions last across the restart.
@@ -64,7 +106,7 @@ package struct MistakeTally: Sendable {
     mutating func beginRun(_ endings: SuspicionEndings, cleared: [NodeIdentity], after end: Int64) {
         for node in cleared {
             suspicions.apply(.closed, of: node, at: end)
-            outages.end(of: node, at: end)
+            outageList.end(of: node, at: end)
         }
         self.endings.noteDowntime()
         (earlier, self.endings) = (counts, endings)

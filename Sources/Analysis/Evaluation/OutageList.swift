@@ -3,14 +3,21 @@ import PhiAccrual
 /// A silence that was no false suspicion. Instants are nanoseconds.
 package struct ReplayedOutage: Hashable, Sendable {
     package var node: String
-    package let lastHeard: Int64
+    package var lastHeard: Int64
     /// Nil if the node was not heard again.
     package var end: Int64?
+    /// Whether it stands for a silence of all nodes. `node` is then the first one that came back.
+    package var isShared = false
 
     package init(node: String, lastHeard: Int64, end: Int64? = nil) {
         self.node = node
         self.lastHeard = lastHeard
         self.end = end
+    }
+
+    /// In seconds. An outage without an end lasts at least until the input ends.
+    package func length(until endOfInput: Int64) -> Double {
+        max(0, (end ?? endOfInput).subtractingSaturated(lastHeard)).seconds
     }
 }
 
@@ -22,8 +29,10 @@ struct OutageList: Sendable {
     private static let capacity = 1000
 
     /// In order of time.
-    var all: [ReplayedOutage] {
-        Self.longest(ended + open.values).sorted { ($0.lastHeard, $0.node) < ($1.lastHeard, $1.node) }
+    /// - Parameter isCertain: Whether the suspicion of a node that is still silent is known to be an outage.
+    func all(isCertain: (NodeIdentity) -> Bool) -> [ReplayedOutage] {
+        let lasting = open.filter { isCertain($0.key) }.values
+        return Self.longest(ended + lasting).sorted { ($0.lastHeard, $0.node) < ($1.lastHeard, $1.node) }
     }
 
     /// - Parameters:
@@ -37,13 +46,19 @@ struct OutageList: Sendable {
         } else if ending == nil || ending == .outage {
             end(of: change.node, at: change.to == .forgotten ? nil : change.at.nanoseconds.addingSaturated(offset))
         } else {
-            open[change.node] = nil
+            discardSuspicion(of: change.node)
         }
     }
 
     mutating func end(of node: NodeIdentity, at time: Int64?) {
         guard var outage = open.removeValue(forKey: node) else { return }
         outage.end = time
+        add(outage)
+    }
+
+    mutating func discardSuspicion(of node: NodeIdentity) { open[node] = nil }
+
+    mutating func add(_ outage: ReplayedOutage) {
         ended.append(outage)
         if ended.count > 2 * Self.capacity { ended = Self.longest(ended) }
     }

@@ -73,7 +73,9 @@ package struct QualityRecorder: Sendable {
         var sums = tally.sums
         (sums.gaps, sums.observedTime) = (mistakes.gaps, mistakes.observedTime)
         var report = report(with: sums)
-        (report.closingMistakes, report.outages) = (tally.counts.closingMistakes, tally.counts.outages)
+        report.closingMistakes = tally.counts.closingMistakes
+        report.outages = tally.counts.outages + tally.unnoticedOutages
+        report.unnoticedOutages = tally.unnoticedOutages
         return report
     }
 

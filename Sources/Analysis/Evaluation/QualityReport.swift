@@ -17,6 +17,8 @@ package struct QualityReport: Hashable, Sendable {
     package var mistakes: Int
     package var closingMistakes = 0  // only in a replay; not among `mistakes`
     package var outages = 0  // likewise
+    /// Those of the outages that only failed checks show, because they have caused no suspicion.
+    package var unnoticedOutages = 0
     package var mistakeRate: Double?  // λ_M; per second of observed time
     package var mistakesPerHeartbeat: Double?  // per sample with a deadline in force before it
     package var mistakeDuration: Double?  // E[T_M], s

@@ -51,14 +51,18 @@ package struct ReplayFindings {
     /// Nil for a level that causes no alerts.
     package internal(set) var alerts: [PastAlert]?
     package internal(set) var outages: [ReplayedOutage]
+    /// The silences of all nodes, each of which counts once. Instants are nanoseconds.
+    package let sharedSilences: [Range<Int64>]
     /// About the policy on trial.
     package let warnings: [String]
     /// What the standard detector gives; nil if that was replayed.
     package var standard: (quality: QualityReport, costs: PolicyCosts)?
     package let start: Int64  // ns
+    package let end: Int64  // ns
     /// The length of the trace.
     package let seconds: Double
     package let suggest: () -> SuggestAnswer
+    package let findFalseAlerts: () -> FalseAlerts
 
     /// - Parameter unchanged: A detector that has had the same inputs without the policy on trial.
     init(
@@ -67,13 +71,24 @@ package struct ReplayFindings {
         _ question: ReplayQuestion
     ) {
         let log = tally.suspicions
-        outages = tally.outages.all
+        outages = tally.outages
         let period = period ?? 0...0
         let past = FleetPast(log, from: period.lowerBound, to: period.upperBound, causesAlerts: true)
         policy = detector.policies.effectivePolicy(nil, level: min(question.level, detector.levels.count - 1)).policy
-        costs = log.costs(causesAlerts: question.level == 0, at: period.upperBound, where: question.judges)
-        alerts = question.level == 0 ? log.alerts(at: period.upperBound, where: question.judges) : nil
-        worstNodes = log.worstNodes(limit: 3, where: question.judges)
+        let shared = tally.shared.all
+        sharedSilences = shared.map(\.time)
+        var costs = log.costs(causesAlerts: question.level == 0, at: period.upperBound, where: question.judges)
+        costs.suspicions -= shared.map { $0.suspicions.count - 1 }.reduce(0, +)
+        if question.level == 0 {
+            let all = log.alerts(at: period.upperBound, where: question.judges)
+            let merged = tally.shared.merging(all)
+            alerts = merged
+            costs.alerts? -= all.count - merged.count
+        }
+        self.costs = costs
+        let excused = Dictionary(shared.flatMap(\.suspicions).map { ($0.node, 1) }, uniquingKeysWith: +)
+        let own = log.worstNodes(limit: .max, where: question.judges).map { ($0, $1 - excused[$0, default: 0]) }
+        worstNodes = Array(own.filter { $1 > 0 }.sorted { ($1.1, $0.0) < ($0.1, $1.0) }.prefix(3))
         let known = Set(detector.inspector.identities.map(\.identity))
         deaths = log.deaths(where: question.judges, isKnown: known.contains)
         var risks = (question.edit != nil && detector.model.isAdaptive ? unchanged : nil).map { [policy] in
@@ -82,6 +97,8 @@ package struct ReplayFindings {
         risks?.examine(in: detector, where: question.judges)
         warnings = risks?.warnings ?? []
         start = period.lowerBound
+        end = period.upperBound
+        findFalseAlerts = { FalseAlerts(tally, at: period.upperBound, where: question.judges) }
         seconds = period.upperBound.subtractingSaturated(period.lowerBound).seconds
         suggest = {
             Advisor.advise(detector.tunedNodes(where: question.judges), under: detector.policies, after: past) {

@@ -114,6 +114,16 @@ package struct SuspicionEndings: Sendable {
         counts.outages += 1
     }
 
+    /// The node's present suspicion: when it began, and what it is if the node is heard next.
+    func suspicion(of node: NodeIdentity) -> (start: Instant, ending: SuspicionEnding)? {
+        open[node].map { ($0.start, $0.ending) }
+    }
+
+    /// Forgets the node's present suspicion, as if it had never begun.
+    mutating func discardSuspicion(of node: NodeIdentity) {
+        if open.removeValue(forKey: node)?.ending == .outage { counts.outages -= 1 }
+    }
+
     /// Makes all present suspicions outages: while the detector is down, nothing can show that a node was only late.
     mutating func noteDowntime() { for node in Array(open.keys) { noteOutage(of: node) } }
 

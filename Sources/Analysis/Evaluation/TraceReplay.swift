@@ -24,6 +24,15 @@ package struct TraceReplay {
         let isJudged: Bool
         var arrivals = 0
         var restarts: UInt32 = 0
+        /// A moving mean in which an outage does not count in full, in nanoseconds; 0 before the first gap.
+        var usualGap: Int64 = 0
+
+        mutating func noteArrival(at now: Int64) {
+            let gap = now.subtractingSaturated(lastArrival)
+            let counted = gap / 4 > usualGap ? 4 * usualGap : gap
+            usualGap = usualGap == 0 ? gap : usualGap + (counted - usualGap) / 8
+            lastArrival = now
+        }
     }
 
     private var detector: Detector
@@ -44,6 +53,9 @@ package struct TraceReplay {
     private var warmingUp: Set<NodeIdentity> = []
     /// Times in which no node was heard, so long that the recorder cannot have listened. They are left out.
     package private(set) var holes: [Range<Int64>] = []
+    private var recentSilences = RecentSilences()
+    /// The nodes that failed checks have found down since their last heartbeats. They are known at the end of the trace.
+    private var downAtEnd: [Int] = []
     private var rows = 0
     private var events: [Event] = []
     private var firstGaps = FirstGaps()
@@ -132,7 +144,9 @@ package struct TraceReplay {
         let key = NodeKey(rawValue: UInt64(row.node))
         let interval = announcedInterval ?? row.announcedInterval
         rows += 1
-        if rows > 100, job == nil, let period { noteHole(after: period, before: row.arrival) }
+        let hasFailed = row.silence == .outage
+        if rows > 100, job == nil, !hasFailed, let period { noteHole(after: period, before: row.arrival) }
+        recentSilences.noteArrival(at: row.arrival, after: period?.upperBound ?? row.arrival)
         period = min(period?.lowerBound ?? row.arrival, row.arrival)...row.arrival
         let isNew = row.node == nodes.count
         if isNew {
@@ -144,9 +158,11 @@ package struct TraceReplay {
         }
         detector.advanceIdeally(before: now, into: &events)
         if !events.isEmpty { try emit(to: onEvent) }
-        let isExempt = row.silence != .gap || nodes[row.node].lastArrival < holes.last?.upperBound ?? .min
+        let spansHole = nodes[row.node].lastArrival < holes.last?.upperBound ?? .min
+        let isExempt = spansHole || row.silence != .gap && !hasFailed
         if row.silence != .gap { exemptSilence(before: row) }
         if isExempt { tally.noteOutage(of: identities[row.node]) }
+        if hasFailed { noteFailedCheck(of: row.node, end: row.arrival) }
         let heartbeat = Heartbeat(
             key: key, incarnation: nodes[row.node].restarts, sequence: UInt32(truncatingIfNeeded: row.sequence),
             sent: row.sent, announcedInterval: interval)
@@ -158,6 +174,7 @@ package struct TraceReplay {
             replayed = detector.replay(
                 heartbeat, at: now, level: question.level, needsEveryPhi: needsSteps, into: &events)
         }
+        let isExcused = !events.isEmpty && row.silence == .gap && job == nil && excuseSuspicion(before: row)
         let ending = events.isEmpty ? nil : try emit(to: onEvent)
         guard let replayed else { return nil }
         nodes[row.node].arrivals += 1
@@ -166,16 +183,37 @@ package struct TraceReplay {
         guard nodes[row.node].isJudged else { return nil }
 
         let phi = job == nil ? replayed.phi : nil
+        let wasAway = isExempt || hasFailed || isExcused || ending == .outage
         var arrival = JudgedArrival(
             node: row.node, at: row.arrival,
             step: isExempt ? nil : nodes[row.node].lastFresh.map { max(1, row.sequence.subtractingSaturated($0)) },
-            delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isExempt ? nil : phi,
-            previousDeadline: isExempt || wasSpared || ending == .outage ? nil : replayed.previousDeadline?.nanoseconds,
+            delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isExempt || hasFailed ? nil : phi,
+            previousDeadline: wasAway || wasSpared ? nil : replayed.previousDeadline?.nanoseconds,
             deadline: replayed.deadline?.nanoseconds)
         arrival.isStarting = replayed.isStarting
-        (nodes[row.node].lastFresh, nodes[row.node].lastArrival) = (row.sequence, row.arrival)
+        nodes[row.node].lastFresh = row.sequence
+        nodes[row.node].noteArrival(at: row.arrival)
         if nodes[row.node].arrivals == warmUp { warmingUp.remove(identities[row.node]) }
         return (arrival, phi, ending, replayed.thresholdPhi)
+    }
+
+    /// - Parameter end: Nil if the node is not heard again.
+    private mutating func noteFailedCheck(of node: Int, end: Int64?) {
+        guard nodes[node].isJudged, !warmingUp.contains(identities[node]) else { return }
+        tally.noteFailedCheck(of: identities[node], lastHeard: nodes[node].lastArrival, end: end)
+    }
+
+    /// - Returns: Whether the row ends a suspicion that does not count, because another one stands for the same silence of all nodes.
+    private mutating func excuseSuspicion(before row: TraceRow) -> Bool {
+        let node = nodes[row.node]
+        guard let start = tally.startOfSuspicion(of: identities[row.node]), node.lastArrival < row.arrival else {
+            return false
+        }
+        let silence = recentSilences.explaining(
+            node.lastArrival..<row.arrival, timeout: start.subtractingSaturated(node.lastArrival),
+            usualGap: node.usualGap)
+        guard let silence else { return false }
+        return tally.attributeSuspicion(of: identities[row.node], to: silence)
     }
 
     private mutating func finish(_ trace: borrowing TraceReadAhead, _ onEvent: (Event) throws -> Void) rethrows {
@@ -184,6 +222,7 @@ package struct TraceReplay {
             extendPeriod(to: end)
         }
         try emit(to: onEvent)
+        for node in downAtEnd { noteFailedCheck(of: node, end: nil) }
         names = trace.nodes
     }
 
@@ -212,7 +251,10 @@ package struct TraceReplay {
     private mutating func apply(_ item: TraceItem, _ onEvent: (Event) throws -> Void) rethrows {
         func key(_ node: Int) -> NodeKey { NodeKey(rawValue: UInt64(node)) }
         switch item {
-        case .arrival, .note: break
+        case .arrival: break
+        case .note(let note):
+            let paces = note.summary?.nodes ?? []
+            downAtEnd += paces.indices.filter { paces[$0].isDown }
         case .goodbye(let row):
             let now = advance(to: row.arrival)
             try emit(to: onEvent)

@@ -2,17 +2,17 @@
 ///
 /// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), kinds of message
 /// (`HeartbeatChoice`), columns (`TableColumns`), and arrivals (`OrderedRows`, `NodeCounter`). Lost heartbeats are absent. Duplicate and out-of-order ones
-/// are returned with their numbers.
+/// are returned with their numbers. Copies of a heartbeat without a number are left out.
 package struct TraceReader: ~Copyable {
     private var rows: OrderedRows
     private var counters: [NodeCounter] = []
     private var paces: [NodePace] = []
     private var queue = RowQueue()
-    private var following: [RawRow] = []
     private var isAtEnd = false
     /// It follows the rows in the queue.
     private var failure: TraceError?
     private var repeated = 0
+    private var copies = 0
     private var restarts = 0
 
     /// Reads and sorts a trace.
@@ -40,7 +40,7 @@ package struct TraceReader: ~Copyable {
     /// What was read. It is complete after the last row.
     package var summary: TraceSummary {
         var summary = rows.summary
-        (summary.repeated, summary.restarts) = (repeated, restarts)
+        (summary.repeated, summary.restarts) = (repeated + copies, restarts)
         if repeated >= 10, repeated * 2 > summary.rows, summary.columns?.sequence != nil {
             summary.doubts.append(
                 "\(repeated) of \(summary.rows) heartbeats are duplicates or out of order by their sequence numbers: "
@@ -51,13 +51,7 @@ package struct TraceReader: ~Copyable {
                     + "as duplicate or out of order: --sequence-column none keeps them")
         }
         summary.nodes = rows.addingUnanswered(to: paces)
-        if let check = PaceCheck(summary.nodes, advice: rows.advice) {
-            if check.isDoubt {
-                summary.doubts.append(check.sentence)
-            } else {
-                summary.remarks.insert(check.sentence, at: 0)
-            }
-        }
+        summary.checkPace(copies: copies, plan: rows.plan)
         if let (one, other) = NodeNames.lookalikes(among: nodes) {
             summary.remarks.append(
                 "\(quoted(one)) and \(quoted(other)) were read as two nodes: if they are one, write its name in one way"
@@ -73,10 +67,15 @@ package struct TraceReader: ~Copyable {
     /// - Returns: Nil at the end.
     /// - Throws: If the file cannot be read further. Later calls throw the same error.
     package mutating func next() throws(TraceError) -> TraceRow? {
-        guard let row = queue.isEmpty ? read() : queue.removeFirst() else {
-            if let failure { throw failure }
-            return nil
+        while let row = queue.isEmpty ? read() : queue.removeFirst() {
+            guard row.isFailedCheck || isCopy(row) else { return numbered(row) }
+            if row.isFailedCheck { paces[row.node].isDown = true } else { copies += 1 }
         }
+        if let failure { throw failure }
+        return nil
+    }
+
+    @inline(__always) private mutating func numbered(_ row: RawRow) -> TraceRow {
         guard row.node < counters.count else {
             counters.append(NodeCounter(first: row))
             paces.append(NodePace(name: rows.nodes[row.node]))
@@ -84,18 +83,31 @@ package struct TraceReader: ~Copyable {
             paces[row.node].add(row.arrival)
             return TraceRow(node: row.node, sequence: row.sequence ?? 0, sent: row.sent, arrival: row.arrival)
         }
-        let placed = counters[row.node].place(row) ?? placeFall(row)
+        let placed =
+            counters[row.node].place(row)
+            ?? counters[row.node].place(row, before: lookAhead(NodeCounter.lookAhead, of: row.node))
+        var result = TraceRow(node: row.node, sequence: placed.sequence, sent: row.sent, arrival: row.arrival)
+        result.silence = placed.silence == .gap && placed.isFresh && paces[row.node].isDown ? .outage : placed.silence
         if placed.isFresh { paces[row.node].add(row.arrival) } else { repeated += 1 }
         if placed.startsAgain { restarts += 1 }
-        var result = TraceRow(node: row.node, sequence: placed.sequence, sent: row.sent, arrival: row.arrival)
-        result.silence = placed.silence
         return result
     }
 
-    private mutating func placeFall(_ row: RawRow) -> NodeCounter.Placed {
-        while queue.count(of: row.node) < NodeCounter.lookAhead, !queue.isFull, let next = read() { queue.append(next) }
-        queue.first(NodeCounter.lookAhead, of: row.node, into: &following)
-        return counters[row.node].place(row, before: following)
+    /// Whether a row has the time of its node's last heartbeat, or follows that as closely as the node's copies do.
+    @inline(__always) private mutating func isCopy(_ row: RawRow) -> Bool {
+        guard row.sequence == nil, row.node < paces.count else { return false }
+        let distance = row.arrival.subtractingSaturated(paces[row.node].lastArrival).seconds
+        guard distance > 0, distance <= Cadence.spanOfCopies else { return distance == 0 }
+        if paces[row.node].sendsCopies == nil {
+            let times = lookAhead(48, of: row.node).map(\.arrival.seconds)
+            paces[row.node].sendsCopies = Cadence.withoutCopies(times) != nil
+        }
+        return paces[row.node].sendsCopies == true
+    }
+
+    private mutating func lookAhead(_ count: Int, of node: Int) -> [RawRow] {
+        while queue.count(of: node) < count, !queue.isFull, let next = read() { queue.append(next) }
+        return queue.first(count, of: node)
     }
 
     /// - Returns: Nil at the end, and after a failure.

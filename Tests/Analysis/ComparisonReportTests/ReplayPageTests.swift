@@ -57,19 +57,34 @@ import Testing
             !replay(heartbeats: heartbeats).html.contains("month"))
     }
 
-    @Test(arguments: [(1_742_216_707, "2025-03-17 13:06:07"), (500, "60.0 s")] as [(Int64, String)])
+    @Test(arguments: [(1_742_216_707, "2025-03-17 13:06:07 UTC"), (500, "60.0 s")] as [(Int64, String)])
     func `shows doubts and outages unfolded`(start: Int64, lastHeard: String) {
         let page = ReplayPage(
-            doubts: [("doubt", "rows <dropped>")], outages: [.init(node: "vpn", lastHeard: .seconds(start + 60))],
-            clock: ReplayClock(start: .seconds(start)), facts: [], QualityRecorder().report(), ReplayDigest())
+            doubts: [("doubt", "rows <dropped>")],
+            outages: OutageTable(
+                [.init(node: "vpn", lastHeard: .seconds(start + 60))], total: 1, endOfInput: .seconds(start + 90),
+                clock: ReplayClock(start: .seconds(start))), facts: [], QualityRecorder().report(), ReplayDigest())
         let unfolded = page.html.split(separator: "<details>")[0]
         #expect(unfolded.contains("rows &lt;dropped&gt;") && unfolded.contains("<td>\(lastHeard)</td>"))
     }
 
+    @Test func `puts the dot of a false suspicion on its own gap, and not on an outage beside it`() throws {
+        var (digest, _) = replay(heartbeats: 1099)
+        var mistake = try #require(digest.mistakes.first).gap
+        var outage = mistake
+        outage.seconds = 900
+        outage.ending = .outage
+        mistake.seconds = 77
+        for gap in [outage, mistake] { digest.add(gap, of: "vpn") }
+        let period = try #require(digest.periods.values.first { $0.longest == 900 })
+        #expect(period.longestMistake == 77)
+    }
+
     @Test func `does not round an outage to whole minutes`() {
         let page = ReplayPage(
-            outages: [.init(node: "vpn", lastHeard: .seconds(60), end: .seconds(210))],
-            clock: ReplayClock(start: .seconds(0)), facts: [], QualityRecorder().report(), ReplayDigest())
+            outages: OutageTable(
+                [.init(node: "vpn", lastHeard: .seconds(60), end: .seconds(210))], total: 1, endOfInput: .seconds(300),
+                clock: ReplayClock(start: .seconds(0))), facts: [], QualityRecorder().report(), ReplayDigest())
         #expect(page.html.contains("<td>150 s</td>"))
     }
 }

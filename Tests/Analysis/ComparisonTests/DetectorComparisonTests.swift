@@ -25,6 +25,9 @@ import Testing
             #expect(point.mistakes == arrivals.count { $0.gap.seconds > point.timeout })
         }
         #expect(shares == shares.sorted() && shares.last == 1)
+        var results = ComparisonResults()
+        results.add(comparison)
+        #expect(results.judgedShare == Double(arrivals.count) / Double(recording.heartbeats.count))
     }
 
     @Test(arguments: seeds(10, quickly: 1))

@@ -24,8 +24,8 @@ private struct StalledFleet {
                     time += interval * 1000 * (isOutage ? .random(in: 300...900, using: &random) : 4)
                     if isOutage { outages += 1 } else { stalls += 1 }
                 }
-                // A node that ended before the others would have died.
-                for _ in 0..<(part < 2 ? 150 : 2400 - time / (interval * 1000)) {
+                // A node that ended before the others would have died. Stalls of all nodes at once would count as one.
+                for _ in 0..<(part < 2 ? 150 + 20 * node : 2400 - time / (interval * 1000)) {
                     time += interval * 1000
                     sequence += 1
                     let arrival = time + .random(in: 0...10, using: &random)

@@ -2,16 +2,15 @@ import PhiTraces
 import Testing
 
 @Suite struct `A column of arrival times` {
-    @Test func `is one node with heartbeats numbered from 0`() {
+    @Test func `is one node with heartbeats numbered from 0, and without copies`() {
         let reading = Reading("1732188912.5\n1732188913.25\n1732188913.25\n1732188915\n")
         #expect(reading.error == nil)
         #expect(reading.nodes == ["node"])
-        #expect(reading.rows.map(\.sequence) == [0, 1, 2, 3])
+        #expect(reading.rows.map(\.sequence) == [0, 1, 2] && reading.summary?.repeated == 1)
         #expect(reading.rows.allSatisfy { $0.node == 0 && $0.sent == nil })
         #expect(
             reading.rows.map(\.arrival) == [
-                1_732_188_912_500_000_000, 1_732_188_913_250_000_000, 1_732_188_913_250_000_000,
-                1_732_188_915_000_000_000,
+                1_732_188_912_500_000_000, 1_732_188_913_250_000_000, 1_732_188_915_000_000_000,
             ])
     }
     @Test(arguments: [

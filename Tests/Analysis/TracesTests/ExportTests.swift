@@ -117,7 +117,7 @@ import Testing
     private static let doubtful: [(MadeTable, String)] = [
         (MadeTable(",elapsed,host") { "\($0.row),0 days \($0.written("%T")),\($0.name)" }, "cannot read the time"),
         (MadeTable(nil) { "\($0.name),\($0.number)" }, "--time-column"),
-        (MadeTable("time,site,sensor") { "\($0.iso),s\($0.node / 2),t\($0.node % 2)" }, "--node-column sensor,site"),
+        (MadeTable("time,site,sensor") { "\($0.iso),s\($0.node / 2),t\($0.node % 2)" }, "--node-column"),
         (MadeTable("time,job") { "\(1_742_216_707 + 2 * $0.row),\($0.name)" }, "--node-column"),
         (MadeTable("time", Beat.ofOneNode) { "0\($0.number / 10):\($0.number % 10 * 5 + 10)" }, "minutes and seconds"),
         (MadeTable("time,host,status") { "\($0.iso),\($0.name),\($0.number < 30 ? 1 : 2)" }, "--status-column"),

@@ -68,7 +68,7 @@ struct NodeCounter {
 
     /// Places a number that falls.
     ///
-    /// - Parameter following: The node's next rows that have numbers; fewer than `lookAhead` near the end.
+    /// - Parameter following: The node's next rows; fewer than `lookAhead` near the end.
     mutating func place(_ row: RawRow, before following: [RawRow]) -> Placed {
         let number = row.sequence ?? newest
         let expected = intervals(until: row.arrival)
@@ -79,7 +79,7 @@ struct NodeCounter {
             let fits = expected.map { step <= 1.25 * $0 + 4 && (number > 1 || step <= 4 || step >= 0.75 * $0) } ?? true
             if fits { return begin(number, at: row.arrival, step: turn.step) }
         }
-        guard beginsAnew(number, at: row.arrival, following) else {
+        guard beginsAnew(number, at: row.arrival, following.filter { $0.sequence != nil }) else {
             return Placed(sequence: number &+ offset, isFresh: false)
         }
         if let turn, let expected, abs(Double(turn.step) - expected) <= 0.5 + expected / 10 {

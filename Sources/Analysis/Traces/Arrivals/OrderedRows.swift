@@ -6,7 +6,7 @@ struct OrderedRows {
     /// Complete after the last row.
     private(set) var summary: TraceSummary
     private let bytes: ByteReader
-    private var plan: ReadingPlan
+    private(set) var plan: ReadingPlan
     private var intake: RowIntake
     private var targets: [[UInt8]] = []
     private var stream: LineRecords<OwnFormat>
@@ -51,8 +51,6 @@ struct OrderedRows {
         return nodes + silent.map { NodePace(name: String(decoding: $0, as: UTF8.self)) }
     }
 
-    func advice(steadyNodes: [String]) -> String { plan.advice(steadyNodes: steadyNodes) }
-
     /// - Returns: Nil at the end. Do not call it after that.
     @inline(__always) mutating func next() throws(TraceError) -> RawRow? {
         guard isStreamed else { return try nextSorted() }
@@ -81,16 +79,24 @@ struct OrderedRows {
         return error
     }
 
+    /// It leaves out the failed checks of a node that has not been heard yet.
     private mutating func nextSorted() throws(TraceError) -> RawRow? {
-        var row: RawRow?
-        do { row = try intake.sorter.next() } catch { throw TraceError(file: bytes.file, reason: error.reason) }
-        guard let node = row?.node else { return nil }
-        if renumbered[node] < 0 {
-            renumbered[node] = sortedNames.count
-            sortedNames.append(intake.names.names[node])
+        while true {
+            let next: RawRow?
+            do { next = try intake.sorter.next() } catch { throw TraceError(file: bytes.file, reason: error.reason) }
+            guard var row = next else { return nil }
+            if row.isFailedCheck {
+                var name = intake.leftOut.names.names[row.node]
+                let heard = name.withUTF8 { intake.names.index(ofKnown: UnsafeRawBufferPointer($0)) }
+                guard let heard, renumbered[heard] >= 0 else { continue }
+                row.node = heard
+            } else if renumbered[row.node] < 0 {
+                renumbered[row.node] = sortedNames.count
+                sortedNames.append(intake.names.names[row.node])
+            }
+            row.node = renumbered[row.node]
+            return row
         }
-        row?.node = renumbered[node]
-        return row
     }
 
     @specialized(where Records == LineRecords<TableFormat>)

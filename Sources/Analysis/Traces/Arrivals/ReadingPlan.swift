@@ -9,10 +9,9 @@ struct ReadingPlan {
     /// What the choice of lines adds to the summary.
     private var messages: TraceSummary.Messages?
     private var warnings: [String] = []
-    /// Selects a regular kind of message that was not chosen.
-    private var otherPattern: String?
-    /// Selects the kind of record that was chosen.
-    private var ownPattern: String?
+    private var otherKind: (pattern: String, lines: TableSample)?
+    /// Whether an option or the format says whose each row is. Irregular nodes are then no sign of a misreading.
+    private(set) var areNodesNamed = true
     private let command: String
 
     init(_ format: RecognizedFormat, of bytes: ByteReader, options: TraceOptions) throws(TraceError) {
@@ -43,6 +42,7 @@ struct ReadingPlan {
         }
         let isLog = description.mayHaveKinds && !(sample.fields.words.isEmpty && sample.fields.sentences.isEmpty)
         do { columns = try TableColumns(sample, options: options, isLog: isLog) } catch { throw refusal(error.reason) }
+        areNodesNamed = options.nodeColumn != nil || options.pattern != nil && sample.fields.statedNodes != nil
     }
 
     /// - Parameter bytes: At the start of the file.
@@ -57,22 +57,15 @@ struct ReadingPlan {
         columns?.finish(&summary)
     }
 
-    /// What to try if some nodes keep no pace.
-    /// - Parameter steadyNodes: Those that keep a pace.
-    func advice(steadyNodes: [String]) -> String {
-        if let option = columns?.others.steadiestOption {
-            // With a node column, Phi chooses no kind among records of data.
-            let lines = option.hasPrefix("--node") ? ownPattern.map { " --pattern \($0.quotedForShell)" } : nil
-            return "try \(command)\(lines ?? "") \(option)"
-        }
-        if case .binary = format { return "filter the capture, so that only heartbeats are left" }
-        let arePlain =
-            (1...5).contains(steadyNodes.count) && steadyNodes.allSatisfy { $0.utf8.allSatisfy(\.isPartOfName) }
-        if let pattern = arePlain ? steadyNodes.joined(separator: "|") : otherPattern {
-            return "if only some rows are heartbeats, try \(command) --pattern \(pattern.quotedForShell)"
-        }
-        return "if only some rows are heartbeats, select them with --pattern; "
-            + "if several nodes share a name, use --node-column, or a group as in --pattern 'from ([^ ]+)'"
+    /// A command that keeps the nodes that were heard throughout, and divides none that were found; nil if none helps.
+    func betterCommand(keeping lastingNodes: [String]) -> String? {
+        guard case .cells(let parts) = columns?.nodes else { return nil }
+        let column = parts.isEmpty ? columns?.others.steadiestNodes : nil
+        if let column { return "\(command) --node-column \(column.quotedForShell)" }
+        guard let (pattern, lines) = otherKind else { return nil }
+        let kept = Set(parts.flatMap { part in (0..<lines.count).map { lines.text(of: part, in: $0) } })
+        let keepsAll = parts.isEmpty || lastingNodes.allSatisfy { kept.contains(Array($0.utf8)) }
+        return keepsAll ? "\(command) --pattern \(pattern.quotedForShell)" : nil
     }
 
     private mutating func chooseLines(of bytes: ByteReader, _ options: TraceOptions) throws(TraceError) {
@@ -84,8 +77,7 @@ struct ReadingPlan {
             selection = choice.selection
             messages = choice.report
             warnings = choice.warnings
-            otherPattern = choice.otherPattern
-            ownPattern = choice.ownPattern
+            otherKind = choice.otherKind
         } catch {
             throw TraceError(file: bytes.file, reason: error.reason)
         }

@@ -7,9 +7,8 @@ struct RowIntake {
     private(set) var leftOut = LeftOutRows()
     /// The first row that counts.
     private(set) var example = ""
-    private var lastFailedCheck: Int64?  // ns
-    /// The time of the last line that was not selected, in nanoseconds.
-    var lastOtherLine: Int64?
+    /// Until when the rows that are no heartbeats show that the nodes were observed, in nanoseconds.
+    var end: Int64?
     var odd = OddLines()
     var sorter: RowSorter
     /// Rows of new nodes that are totals, unless another row follows.
@@ -19,21 +18,20 @@ struct RowIntake {
 
     mutating func drop(_ reason: DropReason, _ fields: RecordFields) { leftOut.add(reason, fields) }
 
-    /// Until when the rows that are no heartbeats show that the nodes were observed, in nanoseconds.
-    var end: Int64? { [lastFailedCheck, lastOtherLine].compactMap(\.self).max() }
-
     mutating func dropOddLine(_ error: TraceError, of records: borrowing some RecordSource) throws(TraceError) {
         try odd.note(error)
         drop(records.mayBeTorn ? .incomplete : .unreadable, records.fields)
     }
 
-    /// - Parameter isCertain: False for a line of a log that may report any other failure.
-    mutating func dropFailedCheck(
-        of node: UnsafeRawBufferPointer, at time: Int64, isCertain: Bool = true, _ fields: RecordFields
-    ) {
-        drop(.failedCheck, fields)
-        leftOut.noteFailedCheck(of: node, at: time, isCertain: isCertain)
-        if isCertain { lastFailedCheck = max(time, lastFailedCheck ?? time) }
+    /// Counts a failed check. Unless it is a lost ping, it is sorted with the heartbeats, to mark the silence in which it lies.
+    mutating func drop(_ check: RecordedArrival, as failure: CheckFailure, of records: borrowing some RecordSource)
+        throws(TraceError)
+    {
+        drop(.failedCheck, records.fields)
+        end = max(check.arrival, end ?? .min)
+        guard let node = leftOut.noteFailedCheck(of: check.node, at: check.arrival), failure == .down else { return }
+        let row = RawRow(check, node: node, isFailedCheck: true)
+        do { try sorter.add(row) } catch { throw records.error(error.reason) }
     }
 
     /// Keeps the arrival for sorting.

@@ -33,15 +33,10 @@ struct RowQueue {
         return row
     }
 
-    /// Replaces `rows` by those that have a number among the first of a node.
-    func first(_ limit: Int, of node: Int, into rows: inout [RawRow]) {
-        rows.removeAll(keepingCapacity: true)
-        guard node < nodes.count else { return }
-        var position = nodes[node].first
-        for _ in 0..<min(limit, nodes[node].count) {
-            let entry = entries[position - base]
-            if entry.row.sequence != nil { rows.append(entry.row) }
-            position = entry.next
-        }
+    /// The first rows of a node, without its failed checks.
+    func first(_ limit: Int, of node: Int) -> [RawRow] {
+        guard count(of: node) > 0 else { return [] }
+        let linked = sequence(first: entries[nodes[node].first - base]) { $0.next < 0 ? nil : entries[$0.next - base] }
+        return linked.prefix(limit).map(\.row).filter { !$0.isFailedCheck }
     }
 }

@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// Sorts rows by arrival. Beyond its capacity it writes sorted runs to a temporary file, and merges them.
 ///
 /// Rows with the same time keep their order, or are reversed with the others if the file has the newest first.
@@ -23,8 +25,8 @@ struct RowSorter {
     private var rows: [RawRow] = []
     private let disk = ScratchFile()
     private var runs: [Run] = []
-    /// The runs that have rows left, as a binary heap with the earliest first.
-    private var heap: [(arrival: Int64, run: Int)] = []
+    /// The runs that have rows left, with the earliest last. There are at most a few thousand.
+    private var heads: [(arrival: Int64, run: Int)] = []
     private var given = 0
 
     init(capacity: Int) { self.capacity = max(1, capacity) }
@@ -48,10 +50,7 @@ struct RowSorter {
         try writeRun()
         rows = []
         if isReversed == true { runs.reverse() }
-        for run in runs.indices {
-            if try refill(run) { heap.append((runs[run].rows[0].arrival, run)) }
-        }
-        heap.sort { $0 < $1 }
+        for run in runs.indices where try refill(run) { enqueue(run) }
     }
 
     /// - Returns: Nil at the end.
@@ -90,25 +89,17 @@ struct RowSorter {
         return count > 0
     }
 
+    private mutating func enqueue(_ run: Int) {
+        let head = (arrival: runs[run].rows[runs[run].position].arrival, run: run)
+        heads.insert(head, at: heads.partitioningIndex { $0 < head })
+    }
+
     private mutating func merged() throws(Unreadable) -> RawRow {
-        let run = heap[0].run
+        let run = heads.removeLast().run
         let row = runs[run].rows[runs[run].position]
         runs[run].position += 1
         let hasMore = runs[run].position < runs[run].rows.count ? true : try refill(run)
-        if hasMore {
-            heap[0].arrival = runs[run].rows[runs[run].position].arrival
-        } else {
-            heap.swapAt(0, heap.count - 1)
-            heap.removeLast()
-        }
-        var parent = 0
-        while 2 * parent + 1 < heap.count {
-            var child = 2 * parent + 1
-            if child + 1 < heap.count, heap[child + 1] < heap[child] { child += 1 }
-            guard heap[child] < heap[parent] else { break }
-            heap.swapAt(parent, child)
-            parent = child
-        }
+        if hasMore { enqueue(run) }
         return row
     }
 }

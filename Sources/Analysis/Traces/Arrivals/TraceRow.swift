@@ -2,13 +2,15 @@
 ///
 /// Times count from an origin chosen by the recording, and may be negative.
 package struct TraceRow: Hashable, Sendable {
-    /// What the time since the node's previous arrival was. Only a recording knows of other silences than gaps.
+    /// What the time since the node's previous arrival was.
     package enum Silence: Hashable, Sendable {
         case gap
         /// The node started again, and its sequence numbers begin anew.
         case restart
         /// The node was known to be away, or the recorder did not listen.
         case exempt
+        /// A check of the node has failed in it.
+        case outage
     }
     package var node: Int  // index into `TraceReader.nodes`
     package var sequence: Int64
@@ -30,8 +32,10 @@ struct RawRow: BitwiseCopyable {
     private var nodeValue: Int32
     private var hasSent: Bool
     private var hasSequence: Bool
+    let isFailedCheck: Bool
 
-    @inline(__always) init(_ found: RecordedArrival, node: Int) {
+    @inline(__always) init(_ found: RecordedArrival, node: Int, isFailedCheck: Bool = false) {
+        self.isFailedCheck = isFailedCheck
         (arrival, nodeValue) = (found.arrival, Int32(truncatingIfNeeded: node))
         (sentValue, hasSent) = (found.sent ?? 0, found.sent != nil)
         (sequenceValue, hasSequence) = (found.sequence ?? 0, found.sequence != nil)

@@ -24,7 +24,15 @@ struct NodeWord {
     /// - Parameter times: Of the first rows of the sample, in nanoseconds.
     init(_ sample: TableSample, times: some Collection<Int64?>, apartFrom taken: Set<Int>) {
         let rows = TimedRow.sorted(times)
-        let together = Cadence(rows)
+        self.init(sample, rows, apartFrom: taken, mergesCopies: false)
+        // Rows that come together may be of several nodes. So they count as copies only if no word gives them a pace.
+        guard cadence.interval <= Cadence.spanOfCopies / 2 else { return }
+        let merged = NodeWord(sample, rows, apartFrom: taken, mergesCopies: true)
+        if merged.cadence.isRegular, merged.cadence.interval > Cadence.spanOfCopies { self = merged }
+    }
+
+    private init(_ sample: TableSample, _ rows: [TimedRow], apartFrom taken: Set<Int>, mergesCopies: Bool) {
+        let together = Cadence(rows, mergesCopies: mergesCopies)
         cadence = together
         let columns = sample.guessable.filter { !taken.contains($0.index) }.flatMap(sample.words(in:))
         let places = columns.filter { $0.values.count > 1 && $0.hasPlacesInCode }
@@ -36,7 +44,8 @@ struct NodeWord {
                 // A word that changes with the place in the code belongs to the message.
                 hint == .stated || !places.contains(where: cells.divides)
             else { return nil }
-            return Candidate(cells: cells, hint: hint, cadence: Cadence(rows) { cells.codes[$0] })
+            let cadence = Cadence(rows, mergesCopies: mergesCopies) { cells.codes[$0] }
+            return Candidate(cells: cells, hint: hint, cadence: cadence)
         }.filter { Self.namesNodes($0, together: together) }
         let steadiest = candidates.map(\.cadence.steadiness).max() ?? 0
         let rivals = candidates.filter { $0.cadence.steadiness >= steadiest - 0.1 }

@@ -5,7 +5,7 @@ struct TableColumns {
     /// Reads the lines that are not selected, so that their gaps cause no warnings.
     private var timeOfOthers: TimeColumn
     private var sent: TimeColumn?
-    private let nodes: NodeChoice.Nodes
+    let nodes: NodeChoice.Nodes
     private let sequence: Int?
     private var status: StatusColumn?
     private var marks: FailureMarks
@@ -51,16 +51,14 @@ struct TableColumns {
         let fields = records.fields
         guard !fields[time.column].isMissingValue else { return intake.drop(.noTime, fields) }
         var found = RecordedArrival(node: .empty, sequence: nil, sent: nil, arrival: 0)
+        let failure: CheckFailure?
         do throws(TimeColumn.Failure) {
             found.arrival = try time.nanoseconds(in: fields)
-            if status?.isFailure(in: fields) == true || marks.isFailure(in: fields) {
-                intake.odd.noteReadable()
-                return intake.dropFailedCheck(of: name(in: fields), at: found.arrival, fields)
-            }
-            if let column = sent?.column, !fields[column].isMissingValue {
+            failure = status?.failure(in: fields) ?? marks.failure(in: fields)
+            if failure == nil, let column = sent?.column, !fields[column].isMissingValue {
                 found.sent = try sent?.nanoseconds(in: fields)
             }
-            if let sequence, !fields[sequence].isMissingValue {
+            if failure == nil, let sequence, !fields[sequence].isMissingValue {
                 found.sequence = NumberStyle.wholeNumber(fields[sequence])
                 guard found.sequence != nil else {
                     throw .init(reason: "the sequence number must be a whole number, found \(quoted(fields[sequence]))")
@@ -70,9 +68,10 @@ struct TableColumns {
             return try drop(error, records, &intake)
         }
         intake.odd.noteReadable()
+        found.node = name(in: fields)
+        if let failure { return try intake.drop(found, as: failure, of: records) }
         switch nodes {
         case .cells:
-            found.node = name(in: fields)
             guard !found.node.isEmpty else { return intake.drop(.noNode, fields) }
             try intake.add(found, of: records)
         case .headers(let columns, let zeroFails):
@@ -82,7 +81,7 @@ struct TableColumns {
                 let isReading = cell[0] < UInt8(ascii: "A") && !outcomes.hasSuccessValues
                 let fails = isReading ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
                 if fails {
-                    intake.dropFailedCheck(of: found.node, at: found.arrival, fields)
+                    try intake.drop(found, as: .down, of: records)
                 } else {
                     try intake.add(found, of: records)
                 }
@@ -95,9 +94,8 @@ struct TableColumns {
         let found =
             time.form == .written(.timeOfDay)
             ? try? time.nanoseconds(in: fields) : try? timeOfOthers.nanoseconds(in: fields)
-        if let found { intake.lastOtherLine = found }
-        guard let found, fields.reportsFailure else { return intake.drop(.otherKind, fields) }
-        intake.dropFailedCheck(of: name(in: fields), at: found, isCertain: false, fields)
+        if let found { intake.end = max(found, intake.end ?? .min) }
+        intake.drop(.otherKind, fields)
     }
 
     @inline(__always) private mutating func name(in fields: RecordFields) -> UnsafeRawBufferPointer {

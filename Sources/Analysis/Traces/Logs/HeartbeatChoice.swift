@@ -7,10 +7,8 @@ struct HeartbeatChoice {
     /// Nil unless some kind was left out.
     private(set) var report: TraceSummary.Messages?
     private(set) var warnings: [String] = []
-    /// Selects the likeliest regular kind, if the lines that count keep no pace.
-    private(set) var otherPattern: String?
-    /// Selects the chosen kind among records of data.
-    private(set) var ownPattern: String?
+    /// The likeliest regular kind, if the lines that count keep no pace.
+    private(set) var otherKind: (pattern: String, lines: TableSample)?
 
     private let log: LogSample
     private let kinds: [MessageKind]
@@ -32,8 +30,9 @@ struct HeartbeatChoice {
         let clear = clearKind
         var chosen: MessageKind?
         if !log.hasMessages {
-            // Records of data are heartbeats, unless one kind of them is clearly steadier.
-            chosen = clear.flatMap { $0.isSteadier(than: MessageKind(ordinary, in: log)) ? $0 : nil }
+            // Records of data are heartbeats, whatever their keys are. But a request in an access log is like a message.
+            let areRequests = !log.table.fields.traits.isEmpty
+            if areRequests, clear?.isSteadier(than: MessageKind(ordinary, in: log)) == true { chosen = clear }
         } else if log.exchange.hasMorePeers(than: clear?.cadence.nodes.count ?? 0, amongLines: log.lines) {
             selection = .received
             report = .init(heartbeat: "received * from *")
@@ -47,7 +46,7 @@ struct HeartbeatChoice {
         if chosen?.cadence.isRegular != true, let other = candidates.first, other.cadence.isRegular,
             other.wordings.count < ordinary.count
         {
-            otherPattern = SuggestedPattern(for: other, in: log).text
+            otherKind = (SuggestedPattern(for: other, in: log).text, log.table.subset(log.rows(of: other.wordings)))
         }
     }
 
@@ -113,8 +112,8 @@ struct HeartbeatChoice {
 
     private mutating func choose(_ kind: MessageKind, options: TraceOptions) {
         // If the user chooses the column of statuses, words of failure drop no line.
-        let kept = log.entries.indices.filter { options.statusColumn != nil && log.entries[$0].reportsFailure }
-        let selected = kind.wordings + kept
+        let failures = log.entries.indices.filter { log.entries[$0].reportsFailure }
+        let selected = kind.wordings + (options.statusColumn == nil ? kind.variants(of: failures, in: log) : failures)
         if selected.count < log.entries.count {
             selection = .wordings(Set(selected.map { log.entries[$0].key }))
             if log.entries.count == LogSample.maxWordings {
@@ -124,7 +123,6 @@ struct HeartbeatChoice {
             }
         }
         guard kind.wordings.count < ordinary.count else { return }
-        if !log.hasMessages { ownPattern = SuggestedPattern(for: kind, in: log).text }
         let others = candidates.filter { $0.wordings != kind.wordings }.prefix(3)
         report = .init(
             heartbeat: kind.template.text, leftOut: others.map { .init(message: $0.template.text, lines: $0.count) })

@@ -63,6 +63,13 @@ struct MessageKind {
         return Cadence(timed) { nodes[$0] }.steadyGaps - without.steadyGaps > lines.count / 2 + 1
     }
 
+    /// The wordings that are this message with another outcome, as `heartbeat failed` is for `heartbeat sent`.
+    func variants(of failures: [Int], in log: LogSample) -> [Int] {
+        let own = wordings.prefix(300).map { log.entries[$0].wording }
+        let similar = failures.prefix(1000).filter { own.contains(where: log.entries[$0].wording.resembles) }
+        return similar.isEmpty || !cadence.isRegular || isSteadier(with: similar, in: log) ? similar : []
+    }
+
     /// Whether this kind misses some lines while the other goes on.
     func pauses(during other: MessageKind) -> Bool {
         let interval = cadence.interval

@@ -1,9 +1,12 @@
+/// What a failed check says about its node. A lost ping has no round trip, which a living node can cause too.
+enum CheckFailure { case down, lostPing }
+
 /// Finds a word of failure or a negative round trip in any column, whatever else that column holds.
 struct FailureMarks {
     /// The first column in which it has found one.
     private(set) var usedColumn: Int?
     /// Beside a word of success, further words mean a failure, such as `unknown`.
-    private var withWords: [(column: Int, hasSuccess: Bool)] = []
+    private var withWords: [(column: Int, hasSuccess: Bool, meaning: CheckFailure)] = []
     private var withRoundTrips: [Int] = []
 
     init() {}
@@ -15,7 +18,8 @@ struct FailureMarks {
             // Failures may be so rare that the sample has only successes.
             let hasSuccess = cells.values.contains { $0.withUnsafeBytes(StatusWords.successes.contains) }
             let hasFailure = cells.values.contains { $0.withUnsafeBytes(StatusWords.failures.contains) }
-            if hasSuccess || hasFailure { withWords.append((cells.index, hasSuccess)) }
+            let meaning: CheckFailure = cells.hasFailedReadings ? .lostPing : .down
+            if hasSuccess || hasFailure { withWords.append((cells.index, hasSuccess, meaning)) }
         }
         withRoundTrips = columns.filter { cells in
             if cells.name.isRoundTrip { return true }
@@ -27,13 +31,13 @@ struct FailureMarks {
         }.map(\.index)
     }
 
-    @inline(__always) mutating func isFailure(in fields: RecordFields) -> Bool {
-        let word = withWords.first { column, hasSuccess in
+    @inline(__always) mutating func failure(in fields: RecordFields) -> CheckFailure? {
+        let word = withWords.first { column, hasSuccess, _ in
             hasSuccess ? StatusWords.isFailure(fields[column]) : StatusWords.failures.contains(fields[column])
         }
         let found = word?.column ?? withRoundTrips.first { fields[$0].isNegative }
         usedColumn = usedColumn ?? found
-        return found != nil
+        return found == nil ? nil : word?.meaning ?? .lostPing
     }
 }
 

@@ -77,7 +77,10 @@ struct StatusColumn {
     }
 
     /// Judges the next row.
-    mutating func isFailure(in fields: RecordFields) -> Bool { isFailure(part.of(fields[column])) }
+    mutating func failure(in fields: RecordFields) -> CheckFailure? {
+        guard isFailure(part.of(fields[column])) else { return nil }
+        return numbers == .roundTrips || numbers == .percentLost ? .lostPing : .down
+    }
 
     /// Judges the cell of the next row.
     mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {

@@ -41,13 +41,24 @@ struct Cadence {
     private let turns: Int
 
     /// - Parameter rows: In order of time.
-    init(_ rows: [TimedRow], node: (Int) -> Int? = { _ in 0 }) {
+    init(_ rows: [TimedRow], mergesCopies: Bool = false, node: (Int) -> Int? = { _ in 0 }) {
         var times: [Int: [Double]] = [:]
         for row in rows {
             if let node = node(row.index) { times[node, default: []].append(row.time.seconds) }
         }
-        nodes = times.mapValues(Node.init)
+        nodes = times.mapValues { Node(mergesCopies ? Self.withoutCopies($0) ?? $0 : $0) }
         turns = zip(rows, rows.dropFirst()).count { node($0.index) != node($1.index) }
+    }
+
+    /// A radio repeats its report, or several gateways log it, within so many seconds.
+    static let spanOfCopies = 1.0
+
+    /// The first time of each burst; nil unless bursts are the habit of this node, and seconds apart.
+    static func withoutCopies(_ times: [Double]) -> [Double]? {
+        var firsts: [Double] = []
+        for time in times where time > (firsts.last ?? -.infinity) + spanOfCopies { firsts.append(time) }
+        let isHabit = firsts.count > 3 && firsts.count * 4 <= times.count * 3
+        return isHabit && Node(firsts).interval >= 5 * spanOfCopies ? firsts : nil
     }
 
     static func isSteady(_ gap: Double, beside other: Double) -> Bool { gap > 0 && abs(gap - other) <= other / 4 }

@@ -1,17 +1,9 @@
 /// Counts the rows that are no heartbeats: by their reasons, by their fixed words, and failed checks also by their nodes.
 struct LeftOutRows {
-    /// Instants are nanoseconds.
-    private struct Checks {
-        var count = 0
-        var period: ClosedRange<Int64>
-        /// False if they are lines of a log that may report any other failure.
-        var areCertain = false
-    }
-
     private(set) var counts: [DropReason: Int] = [:]
     private var kinds: [UInt64: TraceSummary.LeftOut] = [:]
-    private var names = NodeNames()
-    private var checks: [Checks] = []
+    private(set) var names = NodeNames()
+    private var checks: [(count: Int, first: Int64)] = []  // by the index in `names`; first: ns
 
     private static let maxKinds = 2000
 
@@ -31,30 +23,24 @@ struct LeftOutRows {
         kinds[key, default: TraceSummary.LeftOut(example: fields.shownRow, reason: reason)].rows += 1
     }
 
-    mutating func noteFailedCheck(of node: UnsafeRawBufferPointer, at time: Int64, isCertain: Bool) {
-        guard checks.count < RowIntake.maxNodes, let index = names.index(of: node) else { return }
-        if index == checks.count { checks.append(Checks(period: time...time)) }
-        let period = checks[index].period
-        checks[index].period = min(time, period.lowerBound)...max(time, period.upperBound)
+    /// - Returns: The node's index in `names`; nil if its name is invalid.
+    mutating func noteFailedCheck(of node: UnsafeRawBufferPointer, at time: Int64) -> Int? {
+        guard checks.count < RowIntake.maxNodes, let index = names.index(of: node) else { return nil }
+        if index == checks.count { checks.append((0, time)) }
+        checks[index].first = min(time, checks[index].first)
         checks[index].count += 1
-        if isCertain { checks[index].areCertain = true }
+        return index
     }
 
     /// Gives the nodes their failed checks, and adds those that have never answered.
     func addFailedChecks(to nodes: inout [NodePace]) {
         guard !checks.isEmpty else { return }
         let heard = Dictionary(zip(nodes.map(\.name), 0...)) { first, _ in first }
-        let usual = nodes.compactMap(\.usualGap).middleValue ?? 0
         for (name, checks) in zip(names.names, checks) {
-            let meanGap =
-                checks.period.upperBound.subtractingSaturated(checks.period.lowerBound).seconds / Double(checks.count)
-            let areChecks = checks.areCertain || checks.count > 2 && (usual / 2...usual * 2).contains(meanGap)
-            if heard[name] == nil, areChecks { nodes.append(NodePace(name: name)) }
-            guard let index = heard[name] ?? (areChecks ? nodes.count - 1 : nil) else { continue }
+            let index = heard[name] ?? nodes.count
+            if index == nodes.count { nodes.append(NodePace(name: name)) }
             nodes[index].failedChecks = checks.count
-            if checks.period.lowerBound < nodes[index].firstArrival {
-                nodes[index].failedSince = checks.period.lowerBound
-            }
+            if checks.first < nodes[index].firstArrival { nodes[index].failedSince = checks.first }
         }
     }
 

@@ -10,13 +10,17 @@ package struct NodePace: Hashable, Sendable {
     package private(set) var firstArrival: Int64 = 0
     package private(set) var longestGap = 0.0
     package private(set) var startOfLongestGap: Int64 = 0
-    private var lastArrival: Int64 = 0
+    private(set) var lastArrival: Int64 = 0
     private var gaps = LengthTally()
     private var lastGap = 0.0
     /// How many gaps were like the one before them.
     private var repeatedGaps = 0
     /// Whether its rows have sequence numbers.
     var isNumbered = false
+    /// Whether a check has found it down since its last heartbeat.
+    package internal(set) var isDown = false
+    /// Whether it sends each heartbeat several times; nil until two of its rows are close together.
+    var sendsCopies: Bool?
 
     /// Fewer heartbeats may have or lack a pace by chance.
     static let minHeartbeats = 10
@@ -32,6 +36,7 @@ package struct NodePace: Hashable, Sendable {
         }
         heartbeats += 1
         lastArrival = arrival
+        isDown = false
     }
 
     private mutating func add(gap: Double) {

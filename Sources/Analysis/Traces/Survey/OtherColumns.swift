@@ -1,13 +1,9 @@
 import PhiBasics
 
-/// The columns that a reading has not used. Phi shows their values, and tries them if the nodes keep no pace.
+/// The columns that a reading has not used. Phi shows their values, and tries them if it has found no nodes.
 struct OtherColumns {
     private let sample: TableSample
-    private let times: [Int64?]
-    private let timeColumns: Set<Int>
-    /// The node of each row of the sample.
-    private let nodes: [Int?]
-    private let nodeTitle: String?
+    private let time: TimeChoice
     /// Those whose values come again, and change within a node. They may mark failures, or name nodes.
     private let varying: [TableSample.Column]
 
@@ -17,10 +13,7 @@ struct OtherColumns {
         let nodes = node.codes ?? Array(repeating: 0, count: sample.count)
         let nodeCount = Set(nodes).count
         self.sample = sample
-        self.nodes = nodes
-        times = time.times
-        timeColumns = time.taken
-        nodeTitle = node.nodes.columns.count == 1 ? sample.title(of: node.nodes.columns[0]) : nil
+        self.time = time
         let free = sample.guessable.filter {
             sample.fields.sentences.contains($0.index) || !taken.contains($0.index) && $0.index != sample.fields.result
         }
@@ -45,30 +38,21 @@ struct OtherColumns {
         }
     }
 
-    /// The option with which the first rows keep the steadiest pace; nil if none is clearly better than the present reading.
-    var steadiestOption: String? {
-        let rows = TimedRow.sorted(times.prefix(sample.consecutive))
-        let all = sample.guessable.filter { !timeColumns.contains($0.index) }
-        let areReadings = all.count > 1 && all.allSatisfy { $0.isNumeric && !$0.name.isAnonymous }
-        var choices = all.flatMap(sample.words(in:)).filter { NodeChoice.repeats($0, sample) }.prefix(16).map {
-            ($0.title, $0.codes)
+    /// The value of `--node-column` with which the first rows keep the steadiest pace; nil if none is clearly better than one node.
+    var steadiestNodes: String? {
+        let rows = TimedRow.sorted(time.times.prefix(sample.consecutive))
+        let all = sample.guessable.filter { !time.taken.contains($0.index) }.flatMap(sample.words(in:))
+        // A row with an empty cell would be dropped, and a measurement names no node.
+        let names = all.filter { $0.filled == sample.count && !$0.hasFractions && NodeChoice.repeats($0, sample) }
+        var choices = names.prefix(16).map { ($0.title, $0.codes) }
+        let wholeCells = varying.filter { $0.part.word == nil && !$0.isNumeric }.prefix(4)
+        for first in wholeCells {
+            choices += wholeCells.map { ("\(first.title),\($0.title)", NodeChoice.joined(first.codes, $0.codes)) }
         }
-        let wholeCells = varying.filter { $0.part.word == nil }.prefix(4).map { ($0.title, $0.codes) }
-        for (first, codes) in nodeTitle.map({ [($0, nodes)] }) ?? wholeCells {
-            choices += wholeCells.map { ("\(first),\($0)", NodeChoice.joined(codes, $1)) }
-        }
-        var options = [("--node-column \(areReadings ? "headers" : "none")", Cadence(rows))]
-        options += choices.map { title, codes in ("--node-column \(title.quotedForShell)", Cadence(rows) { codes[$0] })
-        }
-        for cells in varying.prefix(8) {
-            for (code, value) in cells.values.enumerated().prefix(Self.maxStatuses) where value.allSatisfy(\.isLetter) {
-                let cadence = Cadence(rows) { cells.codes[$0] == code ? nodes[$0] : nil }
-                options.append(("--pattern \(String(decoding: value, as: UTF8.self))", cadence))
-            }
-        }
-        let present = Cadence(rows) { nodes[$0] }
-        let better = options.filter { $1.isRegular && $1.isClearlySteadier(than: present) }
-        let best = better.map(\.1.steadiness).max() ?? 0
-        return better.first { $0.1.steadiness >= best - 0.02 }?.0
+        let present = Cadence(rows)
+        let cadences = choices.map { title, codes in (title: title, cadence: Cadence(rows) { codes[$0] }) }
+        let better = cadences.filter { $1.isRegular && $1.hasConcurrentNodes && $1.isClearlySteadier(than: present) }
+        let best = better.map(\.cadence.steadiness).max() ?? 0
+        return better.first { $0.cadence.steadiness >= best - 0.02 }?.title
     }
 }

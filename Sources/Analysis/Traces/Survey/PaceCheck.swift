@@ -1,30 +1,28 @@
 import PhiBasics
 
-/// The one check of a reading, for every format: heartbeats keep a pace, and visitors, measurements, or several nodes under one
-/// name keep none.
-struct PaceCheck {
-    /// What is wrong, and what to try.
-    let sentence: String
-    /// Whether it concerns most nodes or most heartbeats.
-    let isDoubt: Bool
-
-    /// Nil if the nodes keep a pace, or the file is too short to tell.
-    /// - Parameter advice: Gets the nodes that keep a pace.
-    init?(_ nodes: [NodePace], advice: (_ steadyNodes: [String]) -> String) {
+extension TraceSummary {
+    /// The one check of a reading, for every format: heartbeats keep a pace, and visitors, measurements, or several nodes under
+    /// one name keep none. Several nodes under one name may also have passed for copies.
+    mutating func checkPace(copies: Int, plan: ReadingPlan) {
         let heard = nodes.filter { $0.heartbeats > 0 }
         let paceless = heard.filter { !$0.keepsPace }
-        let rows = heard.total(\.heartbeats)
-        isDoubt = paceless.count * 2 > heard.count || paceless.total(\.heartbeats) * 2 > rows
-        guard let busiest = paceless.max(by: { $0.heartbeats < $1.heartbeats }),
-            (isDoubt ? rows : busiest.heartbeats) >= NodePace.minHeartbeats
-        else { return nil }
-        var finding = "the heartbeats keep no pace"
-        if heard.count > 1 {
-            finding =
-                "\(paceless.count) of \(heard.count) nodes keep\(paceless.count == 1 ? "s" : "") no pace, such as \(quoted(busiest.name))"
+        let areMost = paceless.count * 2 > heard.count || paceless.total(\.heartbeats) * 2 > heard.total(\.heartbeats)
+        let busiest = paceless.max { $0.heartbeats < $1.heartbeats }
+        let isIrregular = (areMost ? rows - repeated : busiest?.heartbeats ?? 0) >= NodePace.minHeartbeats
+        guard isIrregular || copies * 10 >= max(100, rows) else { return }
+        var finding = "\(copies) rows were taken for copies of a heartbeat (or the times have too few digits)"
+        if let busiest, isIrregular {
+            let some = "\(paceless.count) of \(heard.count) nodes \(paceless.count == 1 ? "is" : "are") irregular"
+            finding = heard.count > 1 ? "\(some), such as \(quoted(busiest.name))" : "the heartbeats are irregular"
         }
-        if busiest.usualGap == 0 { finding += " (most gaps are 0, so the times may have too few digits)" }
-        let steady = heard.filter { $0.keepsPace && $0.heartbeats >= NodePace.minHeartbeats }
-        sentence = "\(finding): \(advice(steady.map(\.name)))"
+        let mayBeMisread = isIrregular ? areMost : heard.count == 1 || !unused.isEmpty
+        guard mayBeMisread, !plan.areNodesNamed else { return remarks.insert(finding, at: 0) }
+        // A visitor comes only a few times, and far less often than a node.
+        let visits = min(25, (heard.map(\.heartbeats).max() ?? 0) / 2)
+        let command = plan.betterCommand(keeping: heard.filter { $0.heartbeats >= visits }.map(\.name))
+        let selection = format.hasPrefix("pcap") ? "filter the capture" : "use --pattern"
+        let hint = "if only some rows are heartbeats, \(selection); if several nodes share a name, use --node-column"
+        let sentence = "\(finding): \(command.map { "try \($0)" } ?? hint)"
+        if isIrregular || command != nil { doubts.append(sentence) } else { remarks.insert(sentence, at: 0) }
     }
 }

@@ -127,7 +127,8 @@ package enum DetectorRegistry {
             }
         },
         // It keeps no window. But its maximum limits how few mistakes it can make, so it gets the best of several.
-        Entry(PeaksModel.Parameters(), place: 9, windows: [15, 30, 60], windowName: "maximum") { interval, maximum, grid in
+        Entry(PeaksModel.Parameters(), place: 9, windows: [15, 30, 60, 250], windowName: "maximum") {
+            interval, maximum, grid in
             .varying(grid.geometric(1, 16, 30)) { (parameters: inout PeaksModel.Parameters, factor) in
                 parameters.factor = factor
                 parameters.maximum = Double(maximum)

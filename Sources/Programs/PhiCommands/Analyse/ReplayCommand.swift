@@ -12,10 +12,10 @@ struct ReplayCommand: ParsableCommand {
         commandName: "replay",
         abstract: "Replay a trace or a recording through a detector, and report its quality of service.",
         discussion: """
-            'phi replay FILE' says how many false suspicions Phi would have made, and how soon it finds a crash. Add --threshold or --policy to try a setting.
+            'phi replay FILE' says how regular the heartbeats are, when nodes were down, and what to set. Add --threshold or --policy to try a setting.
 
             The time comes from the trace, so a day replays in seconds, always with the same result. A suspicion counts as an \
-            outage, and not as a false suspicion, if the node restarted or was paused, or if Phi's last level, 'evict', \
+            outage, and not as a false suspicion, if the node restarted, was paused, or failed a check, or if Phi's last level, 'evict', \
             would have suspected it without --policy, --detector, and --profile.
 
             With --group or --node, all nodes are replayed, and only the selected ones count. If a file to write is '-', it goes to \
@@ -53,7 +53,7 @@ struct ReplayCommand: ParsableCommand {
             """
             Detection algorithm: 'adaptive', or a baseline such as 'normal' or 'akka,threshold=12' (default: adaptive, or that of the recording).
             """, valueName: "detector"),
-        transform: { NamedDetector(spec: try Parsing.model($0), name: $0.prefix { $0 != "," }.trimmedSetting) })
+        transform: { NamedDetector(spec: try Parsing.model($0), text: $0) })
     var named: NamedDetector?
     @Option(help: ProfileOption.help, transform: Parsing.profile)
     var profile: ProfileOption?
@@ -103,7 +103,9 @@ struct ReplayCommand: ParsableCommand {
     /// With the name that the user has written, such as `akka` for the algorithm `logistic`.
     struct NamedDetector {
         let spec: DetectorSpec
-        let name: String
+        let text: String
+
+        var name: String { text.prefix { $0 != "," }.trimmedSetting }
     }
     var detector: DetectorSpec? { named?.spec }
 

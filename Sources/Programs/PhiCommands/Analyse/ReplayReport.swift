@@ -24,8 +24,10 @@ struct ReplayReport: Encodable {
     /// Nil unless it was asked for.
     var advice: SuggestAnswer?
     var data: ReplayedData
-    /// What `findings.standard` stands for.
-    var standardName: String
+    /// The settings that the options have tried, such as `after=10s`.
+    var tried: [String]
+    /// Whether the replay began with the settings of a recording, and not with Phi's default.
+    var hasRecordedSettings: Bool
     /// The name of the detector; nil if it is Phi's own.
     var baseline: String?
     /// Why closed connections had no effect; nil if they were replayed.
@@ -38,6 +40,9 @@ struct ReplayReport: Encodable {
         case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
         case suspicions, alerts, alerted, suggestions, deaths, warnings
         case standard = "instead_of"
+        case outageList = "outage_list"
+        case unnoticedOutages = "unnoticed_outages"
+        case sharedSilences = "silences_of_all_nodes"
         case suggestionNotes = "suggestion_notes"
         case jobRule = "job_rule"
         case closingMistakes = "closing_mistakes"
@@ -65,6 +70,23 @@ struct ReplayReport: Encodable {
         private enum CodingKeys: String, CodingKey {
             case node, restarted
             case seconds = "suspected_at_seconds"
+        }
+    }
+    private struct EncodedOutage: Encodable {
+        let node: String?
+        let from: Double
+        let seconds: Double
+        let ended: Bool
+        private enum Keys: String, CodingKey {
+            case node, seconds, ended
+            case from = "from_seconds"
+        }
+        func encode(to encoder: any Encoder) throws {
+            var object = encoder.container(keyedBy: Keys.self)
+            try object.encode(node, forKey: .node)
+            try object.encode(from, forKey: .from)
+            try object.encode(seconds, forKey: .seconds)
+            try object.encode(ended, forKey: .ended)
         }
     }
     private struct EncodedAlert: Encodable {
@@ -125,6 +147,9 @@ struct ReplayReport: Encodable {
         try object.encode(quality.mistakes, forKey: .mistakes)
         try object.encode(quality.closingMistakes, forKey: .closingMistakes)
         try object.encode(quality.outages, forKey: .outages)
+        try object.encode(quality.unnoticedOutages, forKey: .unnoticedOutages)
+        try object.encode(outageList, forKey: .outageList)
+        try object.encode(findings.sharedSilences.count, forKey: .sharedSilences)
         try object.encode(quality.mistakeRate, forKey: .mistakesPerSecond)
         try object.encode(quality.mistakesPerHeartbeat, forKey: .mistakesPerHeartbeat)
         try object.encode(quality.mistakeDuration, forKey: .mistakeDuration)
@@ -151,6 +176,18 @@ struct ReplayReport: Encodable {
         }
     }
 
+    private var outageList: [EncodedOutage] {
+        findings.outages.map {
+            EncodedOutage(
+                node: $0.isShared ? nil : $0.node, from: data.clock.seconds(until: $0.lastHeard),
+                seconds: $0.length(until: findings.end), ended: $0.end != nil)
+        }
+    }
+
+    var outages: OutageTable {
+        OutageTable(findings.outages, total: quality.outages, endOfInput: findings.end, clock: data.clock)
+    }
+
     private var deaths: [EncodedDeath] {
         findings.deaths.map {
             EncodedDeath(
@@ -159,107 +196,32 @@ struct ReplayReport: Encodable {
         }
     }
 
-    /// What was read, what happened in it, and what a crash would have cost.
-    var answer: [String] {
-        if let doubt = inputs.lazy.flatMap(\.doubts).first {
-            return [
-                "Phi may have misread this file, so do not rely on the figures below.", "The reason is that \(doubt)",
-            ]
-        }
-        let read =
-            "Phi replayed \(counted(quality.samples, "heartbeat")) of \(counted(quality.nodes, "node")) over \(findings.seconds.formattedDuration)."
-        let pace = data.usualGap.map {
-            " The usual gap\(quality.nodes > 1 ? " of the median node" : "") is \($0.formattedDuration)."
-        }
-        let sentences = [
-            read + (pace ?? ""), inputs.first?.choice, suspicions, namesOfDead(restarted: false),
-            namesOfDead(restarted: true),
-            worstNodes, limitOfAlerts, crash, changes,
-        ]
-        return sentences.compactMap(\.self) + findings.warnings.map { "Warning: \($0.escapingControls)." }
-    }
-
-    /// What the sentences call the detector.
-    private var name: String { baseline.map { "'\($0)'" } ?? "Phi" }
-
-    private var crash: String? {
-        guard let timeout = quality.medianTimeout else { return nil }
-        let start = "The mean timeout\(quality.nodes > 1 ? " of the median node" : "") was \(timeout.formattedDuration)"
-        guard timeout >= data.usualGap ?? 0 else {
-            return "\(start). That is less than the usual gap, so \(name) suspects healthy nodes all the time."
-        }
-        return "\(start), so \(name) would suspect a crashed node about that long after its last heartbeat."
-    }
-
-    /// What the setting or the detector on trial has changed.
-    private var changes: String? {
-        guard let (standard, costs) = findings.standard else { return nil }
-        func change(_ new: Int, _ old: Int, _ noun: String) -> String {
-            new == old ? "as many \(noun)s" : "\(PolicyCosts.phrase(new, noun)) instead of \(old)"
-        }
-        var parts = [change(quality.mistakes, standard.mistakes, "false suspicion")]
-        if let new = findings.costs.alerts, let old = costs.alerts { parts.append(change(new, old, "alert")) }
-        if case let missed = standard.outages - quality.outages, missed > 0 {
-            parts.append("\(counted(missed, "outage")) unnoticed")
-        }
-        if let new = quality.medianTimeout?.formattedDuration, let old = standard.medianTimeout?.formattedDuration {
-            parts.append(new == old ? "the same timeout" : "a timeout of \(new) instead of \(old)")
-        }
-        let last = parts.count > 1 ? "\(parts.count > 2 ? "," : "") and \(parts.removeLast())" : ""
-        return "Against \(standardName), that is \(parts.joined(separator: ", "))\(last)."
-    }
-
-    private var suspicions: String {
-        let raised =
-            "\(baseline == nil ? "It" : "The detector \(name)") would have raised \(PolicyCosts.phrase(findings.costs.suspicions, "suspicion"))"
-        guard let alerts = findings.costs.alerts, findings.costs.suspicions > 0 else { return "\(raised)." }
-        let limit = findings.deaths.count(where: { !$0.wasRestarted }) > alerts ? " before the input ends" : ""
-        return "\(raised), of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert\(limit)."
-    }
-
-    private var limitOfAlerts: String? {
-        guard findings.costs.alerts != nil, findings.costs.suspicions > 1 else { return nil }
-        let limit = "A running detector also alerts for a node that flaps, and only once for nodes that fail together."
-        guard withoutConnections != nil, quality.nodes > 1 else { return limit }
-        return "\(limit) If most nodes fall silent at once, it holds its suspicions, which this replay does not."
-    }
-
-    private func namesOfDead(restarted: Bool) -> String? {
-        let all = deaths.filter { $0.restarted == restarted }
-        guard !all.isEmpty else { return nil }
-        let named = all.prefix(5).map {
-            "\($0.node.isEmpty ? "the node" : $0.node.escapingControls) (suspected at \($0.seconds.formattedDuration))"
-        }
-        let others = all.count > named.count ? ", and \(all.count - named.count) more" : ""
-        return
-            "\(restarted ? "Died and restarted" : "Died, or still silent at the end"): \(named.joined(separator: ", "))\(others)."
-    }
-
-    private var worstNodes: String? {
-        guard quality.nodes > 1, findings.costs.suspicions > findings.deaths.count else { return nil }
-        let worst = findings.worstNodes.map { "\($0.node.escapingControls) (\($0.suspicions))" }
-        return "It suspected these nodes most often: \(worst.joined(separator: ", "))."
-    }
-
-    /// The warnings about the trace, and how it was read. Empty without warnings.
+    /// The warnings about the trace. After a doubt, also how the trace was read.
     var doubts: [(name: String, value: String)] {
-        inputs.filter { !$0.warnings.isEmpty }.flatMap { $0.warnings.map { (name: "doubt", value: $0) } + $0.facts }
+        inputs.flatMap { input in
+            let notes = input.warnings.dropFirst(input.doubts.count).map { (name: "note", value: $0) }
+            return input.doubts.isEmpty ? notes : input.doubts.map { (name: "doubt", value: $0) } + notes + input.facts
+        }
     }
 
     /// What the command prints.
     var lines: [String] {
-        guard let advice else {
-            let isDoubtful = inputs.contains { !$0.doubts.isEmpty }
-            let nodes = aligned(data.table).map { "  " + $0 } + data.omissions
-            let shown = [Self.table(of: inputs.flatMap(ReplayedData.rows)), nodes]
-            let parts =
-                (isDoubtful ? [answer] + shown : shown + [answer]) + [
-                    Self.table(of: rows(forScripts: !Console.isTerminal))
-                ]
-            return Array(parts.filter { !$0.isEmpty }.joined(separator: [""]))
+        let answer = ReplayAnswer(self)
+        func indented(_ table: [[String]]) -> [String] { aligned(table).map { "  " + $0 } }
+        let parts: [[String]]
+        if let advice {
+            let sentences = answer.regularity + answer.downtime + answer.outcome
+            parts = [Self.table(of: doubts), sentences, advice.lines(from: "heartbeats")]
+        } else {
+            let figures = Console.isTerminal ? rows(forScripts: false, repeatsAnswer: false) : rows(forScripts: true)
+            parts = [
+                answer.doubt, Self.table(of: inputs.flatMap(ReplayedData.rows)),
+                answer.regularity + indented(data.table) + data.omissions,
+                answer.downtime + indented(outages.longest), answer.outcome + answer.advice.lines,
+                Self.table(of: figures),
+            ]
         }
-        let reading = doubts.isEmpty ? [] : Self.table(of: doubts) + [""]
-        return reading + answer + [""] + advice.lines(from: "heartbeats")
+        return Array(parts.filter { !$0.isEmpty }.joined(separator: [""]))
     }
 
     private static func table(of rows: [(name: String, value: String)]) -> [String] {
@@ -268,23 +230,27 @@ struct ReplayReport: Encodable {
 
     var rows: [(name: String, value: String)] { rows(forScripts: false) }
 
-    /// - Parameter forScripts: Whether to keep the released wording, by which scripts find lines.
-    private func rows(forScripts: Bool) -> [(name: String, value: String)] {
-        var rows = [("trace", trace)] + inputs.flatMap(\.facts)
+    /// - Parameters:
+    ///   - forScripts: Whether to keep the released wording, by which scripts find lines.
+    ///   - repeatsAnswer: Whether to include the figures that the sentences have given.
+    private func rows(forScripts: Bool, repeatsAnswer: Bool = true) -> [(name: String, value: String)] {
+        var rows = (repeatsAnswer ? [("trace", trace)] : []) + inputs.flatMap(\.facts)
         let policy = forScripts ? policy : policy.map { PolicyName.of($0) }
         let settings = [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
-        rows += [
-            jobRule.map { ("job", $0) } ?? ("detector", settings),
-            ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
-            ("interval", seconds(quality.interval)),
-            (forScripts ? "mistakes" : "false suspicions", mistakes(withNoun: forScripts)),
-            (forScripts ? "between mistakes" : "  one every", seconds(quality.mistakeRecurrence)),
-            (forScripts ? "mistakes last" : "  mean length", seconds(quality.mistakeDuration)),
-            ("outages", "\(quality.outages)"),
-            ("query accuracy", quality.queryAccuracy.map { "\($0.decimals(6))" } ?? "-"),
-            ("detection time", detectionTimes),
-            ("mean timeout", timeouts),
-        ]
+        rows.append(jobRule.map { ("job", $0) } ?? ("detector", settings))
+        if repeatsAnswer {
+            rows += [
+                ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
+                ("interval", seconds(quality.interval)),
+                (forScripts ? "mistakes" : "false suspicions", mistakes(withNoun: forScripts)),
+                (forScripts ? "between mistakes" : "  one every", seconds(quality.mistakeRecurrence)),
+                (forScripts ? "mistakes last" : "  mean length", seconds(quality.mistakeDuration)),
+                ("outages", "\(quality.outages)"),
+            ]
+        }
+        rows.append(("query accuracy", quality.queryAccuracy.map { "\($0.decimals(6))" } ?? "-"))
+        rows.append(("detection time", detectionTimes))
+        if repeatsAnswer { rows.append(("mean timeout", timeouts)) }
         for line in quality.calibration where line.log10Error != nil {
             rows.append(
                 (

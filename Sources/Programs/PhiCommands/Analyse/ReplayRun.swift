@@ -95,10 +95,34 @@ struct ReplayRun {
             policy: detector.usesPolicy ? findings.policy.description : nil,
             profile: profile, quality: quality, findings: findings, advice: command.suggest ? findings.suggest() : nil,
             data: ReplayedData(clock: ReplayClock(start: findings.start, zone: command.reading.timezone ?? .utc)),
-            standardName: recorded != nil || input.isRecording && command.detector == nil && question.standard == nil
-                ? "the recorded settings" : "Phi's default",
+            tried: settingsOnTrial,
+            hasRecordedSettings: recorded != nil
+                || input.isRecording && command.detector == nil && question.standard == nil,
             baseline: detector.isAdaptive
                 ? nil : command.named?.name ?? String(detector.description.prefix { $0 != "," }))
+    }
+
+    /// As the options name them.
+    private var settingsOnTrial: [String] {
+        let level = question.level > 0 ? "\(levels[question.level].name)=" : ""
+        let policy = question.edit.map { "the setting \(level)\($0)" }
+        let model = command.named.map { "the detector \($0.text.escapingControls)" }
+        let network = command.profile.map { _ in "the profile \(profile?.escapingControls ?? "none")" }
+        return [model, policy, network].compactMap(\.self)
+    }
+
+    private func page(of report: ReplayReport, _ digest: ReplayDigest) -> ReplayPage {
+        let answer = ReplayAnswer(report)
+        let advice = answer.advice
+        let name = command.trace == "-" ? "standard input" : command.trace
+        let trial = report.tried.isEmpty ? "" : " with \(report.tried.joined(separator: " and "))"
+        let data = ReplayPage.Data(
+            rows: report.inputs.flatMap(ReplayedData.rows), nodes: report.data.table, notes: report.data.omissions)
+        return ReplayPage(
+            name: name + trial, answer: [answer.regularity, answer.downtime, answer.outcome],
+            suggestions: report.advice?.suggestions ?? advice.suggestions,
+            notes: report.advice?.notes ?? advice.sentences, doubts: report.doubts, outages: report.outages, data: data,
+            facts: report.rows, report.quality, digest)
     }
 
     private func finish(_ report: ReplayReport, _ output: ReplayOutput) throws {
@@ -118,16 +142,7 @@ struct ReplayRun {
             let unused = report.inputs.flatMap(ReplayedData.unusedColumns)
             if !unused.isEmpty { output.note("not looked at: " + unused.joined(separator: ". ")) }
         }
-        try output.finish(
-            page: ReplayPage(
-                name: command.trace == "-" ? "standard input" : command.trace, answer: report.answer,
-                advice: report.advice,
-                deaths: report.findings.deaths.map { ($0.node, $0.suspectedAt) }, doubts: report.doubts,
-                outages: report.findings.outages, clock: report.data.clock,
-                data: .init(
-                    rows: report.inputs.flatMap(ReplayedData.rows), nodes: report.data.table,
-                    notes: report.data.omissions),
-                facts: report.rows, report.quality, output.digest))
+        try output.finish(page: page(of: report, output.digest))
         guard !command.json else { return Console.print(try FormerName.Document.replay.json(report)) }
         for line in report.lines {
             Console.print(line)

@@ -16,12 +16,11 @@ struct ReplayedData {
 
     /// A row that counted, those that did not, and what was not looked at.
     static func rows(of summary: TraceSummary) -> [(name: String, value: String)] {
-        func shown(_ row: String) -> String { row.cut(to: 160).escapingControls }
+        func shown(_ row: String) -> String { row.cut(to: 160).replacing("\t", with: "  ").escapingControls }
         var rows = [(name: "counted", value: shown(summary.example))]
-        for (index, kind) in summary.leftOut.enumerated() {
-            rows.append(
-                (index == 0 ? "did not count" : "", "\(kind.reason.phrase(kind.rows)), like \(shown(kind.example))"))
-        }
+        var leftOut = summary.leftOut.map { "\($0.reason.phrase($0.rows)), like \(shown($0.example))" }
+        if summary.repeated > 0 { leftOut.append("\(summary.repeated) duplicate or out of order") }
+        rows += leftOut.enumerated().map { ($0 == 0 ? "did not count" : "", $1) }
         return rows + unusedColumns(of: summary).enumerated().map { ($0 == 0 ? "not looked at" : "", $1) }
     }
 
@@ -40,8 +39,8 @@ struct ReplayedData {
     }
 
     /// The median over the nodes, in seconds.
-    var usualGap: Double? {
-        let gaps = nodes.compactMap(\.usualGap).sorted()
+    func median(of gap: (NodePace) -> Double?) -> Double? {
+        let gaps = nodes.compactMap(gap).sorted()
         return gaps.isEmpty ? nil : gaps[gaps.count / 2]
     }
 
@@ -55,9 +54,12 @@ struct ReplayedData {
 
     private var unanswered: [NodePace] { nodes.filter { $0.heartbeats == 0 } }
 
+    /// A fleet gets only a few rows, so that the other answers stay on the screen.
+    private var tableLength: Int { nodes.count - unanswered.count > Self.maxListed ? Self.maxNamed : Self.maxListed }
+
     /// With its head. Empty without nodes.
     var table: [[String]] {
-        let rows = heard(atMost: Self.maxListed).map { node in
+        let rows = heard(atMost: tableLength).map { node in
             [
                 node.name.escapingControls, "\(node.heartbeats)", "\(node.failedChecks)",
                 node.usualGap?.formattedDuration ?? "-",

@@ -55,7 +55,7 @@ extension Reading {
             LoggedBeat.lines("13:05:$S u$N ok, 0 lost, no error, timeout 5s") + "13:06:00 \(message)\n  at line 7\n"
         let reading = Reading(text)
         reading.expectBeats(of: "u$N", as: "log")
-        #expect(reading.summary?.dropped == [.failedCheck: 1, .noTime: 1])
+        #expect(reading.summary?.dropped == [.otherKind: 1, .noTime: 1])
         #expect(
             Reading(text, options: TraceOptions(nodeColumn: "2", statusColumn: "none")).summary?.dropped[.failedCheck]
                 == nil)

@@ -231,11 +231,10 @@ extension Reading {
         #expect(table.read().counts == [40, 40, 40])
     }
 
-    @Test func `is doubted if its lines come in bursts`() {
+    @Test func `has one heartbeat in each burst of lines, and says so`() {
         let beats = (0..<90).map { Beat(node: 0, number: $0, row: $0, milliseconds: $0 / 3 * 60_000 + $0 * $0 % 17) }
-        #expect(
-            MadeTable(nil, beats) { "\($0.iso) wrote a block" }.read().summary?.doubts.first?.contains("--pattern")
-                == true)
+        let reading = MadeTable(nil, beats) { "\($0.iso) wrote a block" }.read()
+        #expect(reading.rows.count == 30 && reading.says("60 rows were taken for copies"))
     }
 
     @Test func `takes no frequent chore for the heartbeat if that hides an outage`() {
