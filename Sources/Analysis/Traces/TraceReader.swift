@@ -68,7 +68,7 @@ package struct TraceReader: ~Copyable {
     /// - Throws: If the file cannot be read further. Later calls throw the same error.
     package mutating func next() throws(TraceError) -> TraceRow? {
         while let row = queue.isEmpty ? read() : queue.removeFirst() {
-            guard row.isFailedCheck || isCopy(row) else { return numbered(row) }
+            guard row.isFailedCheck || row.sequence == nil && isCopy(row) else { return numbered(row) }
             if row.isFailedCheck { paces[row.node].isDown = true } else { copies += 1 }
         }
         if let failure { throw failure }
@@ -88,14 +88,15 @@ package struct TraceReader: ~Copyable {
             ?? counters[row.node].place(row, before: lookAhead(NodeCounter.lookAhead, of: row.node))
         var result = TraceRow(node: row.node, sequence: placed.sequence, sent: row.sent, arrival: row.arrival)
         result.silence = placed.silence == .gap && placed.isFresh && paces[row.node].isDown ? .outage : placed.silence
-        if placed.isFresh { paces[row.node].add(row.arrival) } else { repeated += 1 }
         if placed.startsAgain { restarts += 1 }
+        if placed.isFresh { paces[row.node].add(row.arrival) }
+        if !placed.isFresh { if isCopy(row) { copies += 1 } else { repeated += 1 } }
         return result
     }
 
     /// Whether a row has the time of its node's last heartbeat, or follows that as closely as the node's copies do.
     @inline(__always) private mutating func isCopy(_ row: RawRow) -> Bool {
-        guard row.sequence == nil, row.node < paces.count else { return false }
+        guard row.node < paces.count else { return false }
         let distance = row.arrival.subtractingSaturated(paces[row.node].lastArrival).seconds
         guard distance > 0, distance <= Cadence.spanOfCopies else { return distance == 0 }
         if paces[row.node].sendsCopies == nil {

@@ -44,10 +44,12 @@ CHECKS = {
     "codes": ("time;host;status", lambda time, node, ok: f"{time};{node};{200 if ok else 503}"),
     "json": (None, lambda time, node, ok: json.dumps({"time": time, "host": node, "success": ok})),
     "log": (None, lambda time, node, ok: f"{time} INFO check of {node} {'passed' if ok else 'failed'}"),
+    "timeouts": ("time,site,status,response_ms", lambda time, node, ok: f"{time},{node},{'ok,80' if ok else 'timeout,'}"),
 }
 PINGS = {
     "negative": ("time,host,rtt", lambda time, node, ok: f"{time},{node},{12.5 if ok else -1}"),
     "word": ("time,host,rtt_ms", lambda time, node, ok: f"{time},{node},{12.5 if ok else 'timeout'}"),
+    "status": ("time,host,status,rtt_ms", lambda time, node, ok: f"{time},{node},{'ok,12.5' if ok else 'timed out,'}"),
     "loss": ("time,host,packet_loss", lambda time, node, ok: f"{time},{node},{0 if ok else 100}"),
 }
 
@@ -111,6 +113,12 @@ def test_other_errors_in_a_log_are_no_failed_checks(run, error, options):
     assert (report["samples"], report["outages"], report["never_answered"]) == (300, 0, [])
 
 
+def test_failed_checks_in_other_words_count_if_the_pattern_selects_them(run):
+    layout = (None, lambda time, node, ok: f"{time} site {node} is {'UP' if ok else 'DOWN because the connection was refused'}")
+    report, _ = replay(run, checks(layout, {"attic": range(100, 106), "porch": range(300, 302)}), "--pattern", "is UP|is DOWN")
+    assert (report["nodes"], report["outages"], report["mistakes"]) == (2, 2, 0)
+
+
 # Each layout writes a report from its time and its node.
 REPORTS = {
     "table": ("time,device,rssi", lambda time, node, chance: f"{time},{node},{-chance.randint(60, 120)}"),
@@ -137,6 +145,13 @@ def test_copies_of_a_heartbeat_are_one_heartbeat(run, layout, distance):
     report, _ = replay(run, reports(layout, times, chance))
     assert heartbeats(report) == dict.fromkeys(times, 150)
     assert report["suspicions"] == 0 and not report["inputs"][0]["doubtful"]
+
+
+def test_copies_with_one_sequence_number_raise_no_doubt(run):
+    rows = [f"{stamp(300 * number + 20 * index + gateway / 10)},{node},{number}"
+            for number in range(100) for index, node in enumerate(NAMES) for gateway in range(3)]
+    report, _ = replay(run, ["time,device,fcnt", *rows])
+    assert heartbeats(report) == dict.fromkeys(NAMES, 100) and not report["inputs"][0]["doubtful"]
 
 
 def test_close_heartbeats_of_a_fast_or_irregular_node_are_no_copies(run):

@@ -1,6 +1,6 @@
 import PhiBasics
 
-/// Watches the times of a file, in its own order, for what cannot be meant. `PaceCheck` judges the sorted result.
+/// Watches the times of a file, in its own order, for what cannot be meant. `checkPace` judges the sorted result.
 struct Plausibility {
     /// What was guessed, and so may be the cause.
     struct Guesses {

@@ -14,7 +14,7 @@ struct TableColumns {
     private let titles: [String]
     private let listed: [Int]
     private let headers: [[UInt8]]
-    private let isNodeGuessed: Bool
+    let guesses: Plausibility.Guesses
     private let isStatusGuessed: Bool
     private let guessedSequence: String?
     private let doubts: [String]
@@ -30,7 +30,7 @@ struct TableColumns {
         (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
         timeOfOthers = times.arrival
         doubts = times.warnings + node.warnings + numbers.warnings
-        isNodeGuessed = node.isGuess
+        guesses = .init(node: node.isGuess && nodes.columns.count == 1, unit: time.isUnitAssumed)
         isStatusGuessed = options.statusColumn == nil && options.successValues.isEmpty
         guessedSequence = numbers.guessedTitle
         titles = sample.fields.names.indices.map(sample.title)
@@ -39,6 +39,7 @@ struct TableColumns {
         let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
         let statuses = try StatusChoice(sample, apartFrom: taken, node: node, options: options)
         status = statuses.status
+        status?.isOfPings = sample.guessable.contains { $0.name.isRoundTrip && !$0.name.words.contains("response") }
         marks = statuses.marks
         others = OtherColumns(
             sample, apartFrom: taken.union([status?.column].compactMap(\.self)), time: times, node: node)
@@ -100,9 +101,7 @@ struct TableColumns {
 
     @inline(__always) private mutating func name(in fields: RecordFields) -> UnsafeRawBufferPointer {
         guard case .cells(let columns) = nodes else { return .empty }
-        guard let first = columns.first else {
-            return UnsafeRawBufferPointer(start: Self.onlyNode.utf8Start, count: Self.onlyNode.utf8CodeUnitCount)
-        }
+        guard let first = columns.first else { return Self.onlyNode.bytes }
         guard columns.count > 1 else { return first.of(fields[first.column]) }
         joined.removeAll(keepingCapacity: true)
         for part in columns where !fields[part.column].isEmpty {
@@ -144,10 +143,6 @@ struct TableColumns {
         }
         summary.remarks +=
             doubts + time.warnings + [outcomes.warning, status?.warning].compactMap(\.self)
-    }
-
-    var guesses: Plausibility.Guesses {
-        Plausibility.Guesses(node: isNodeGuessed && nodes.columns.count == 1, unit: time.isUnitAssumed)
     }
 }
 

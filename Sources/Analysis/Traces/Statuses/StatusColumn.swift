@@ -30,9 +30,12 @@ struct StatusColumn {
     private var tally = StatusTally()
     private var place = "the columns of the nodes"
     private var isState = false
+    /// Whether the table has the round trips of pings. A timeout is then only a loss.
+    var isOfPings = false
 
     private static let maxKnown = 4096
     private static let infinities = WordList("inf infinity infinite ∞")
+    private static let losses = WordList("timeout timedout requesttimedout lost loss noanswer noreply noresponse")
 
     /// One that knows only words, for a table in which each column is a node.
     init(successValues: SuccessValues? = nil) { self.successValues = successValues }
@@ -79,7 +82,8 @@ struct StatusColumn {
     /// Judges the next row.
     mutating func failure(in fields: RecordFields) -> CheckFailure? {
         guard isFailure(part.of(fields[column])) else { return nil }
-        return numbers == .roundTrips || numbers == .percentLost ? .lostPing : .down
+        let isUnanswered = isOfPings && StatusWords.wording(of: fields[column]).withUnsafeBytes(Self.losses.contains)
+        return isUnanswered || numbers == .roundTrips || numbers == .percentLost ? .lostPing : .down
     }
 
     /// Judges the cell of the next row.

@@ -19,14 +19,11 @@ extension UnsafeRawBufferPointer {
     var isMissingValue: Bool {
         guard let first else { return true }
         guard count <= 6, !first.isDecimalDigit else { return false }
-        return missingValues.contains { $0.elementsEqual(self) { $0 == $1.lowercasedASCII } }
+        return missingValues.contains(self)
     }
 }
 
-private let missingValues = [
-    "-", "--", "na", "n/a", "#n/a", "nan", "nat", "null", "(null)", "none", "nil", "\\n", "<na>",
-]
-.map { Array($0.utf8) }
+private let missingValues = WordList("- -- na n/a #n/a nan nat null (null) none nil \\n <na>")
 
 extension UInt8 {
     var isDecimalDigit: Bool { self &- UInt8(ascii: "0") < 10 }
