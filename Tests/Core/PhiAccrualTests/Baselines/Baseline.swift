@@ -50,7 +50,7 @@ struct Baseline {
         "two-window", "two-window n1=2 n2=3", "empirical", "empirical window=1 threshold=1 scaling-factor=1",
         "empirical window=50 threshold=0 scaling-factor=1000", "self-tuning", "self-tuning slot=1 alpha=200d beta=1",
         "self-tuning slot=3 margin=200d window=2 query-accuracy=0 mistake-rate=0", "peaks",
-        "peaks factor=1000 minimum=0 maximum=1000000 interval=1ms",
+        "peaks factor=1000 minimum=0 maximum=1000000",
     ]
     /// The specimens with a φ that is compared with a policy's threshold.
     static let accrual = specimens.filter { text in

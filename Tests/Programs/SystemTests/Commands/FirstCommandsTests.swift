@@ -90,7 +90,9 @@ extension SystemTests {
                 func replay(_ options: String...) async throws -> (report: String, firstRow: Substring) {
                     let replay = try bed.phi(["replay", try files(in: bed)[1], "--deadlines", "rows"] + options)
                     #expect(try await replay.exit() == 0, "\(replay.errors)")
-                    return (replay.output.joined(), try bed.contents("rows").split(separator: "\n")[1])
+                    // The sentences before the figures name the options that were tried.
+                    let figures = replay.output.drop { !$0.hasPrefix("trace ") }
+                    return (figures.joined(), try bed.contents("rows").split(separator: "\n")[1])
                 }
                 let announced = try await replay("--detector", "normal", "--policy", "phi=5")
                 let same = try await replay("--interval", "100ms")
