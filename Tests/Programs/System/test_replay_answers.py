@@ -5,11 +5,11 @@ import random
 import re
 import shlex
 import subprocess
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 
-START = datetime(2025, 3, 17, tzinfo=timezone.utc)
+START = datetime(2025, 3, 17, tzinfo=UTC)
 NAMES = ["attic", "cellar", "garage", "garden", "porch"]
 
 
@@ -199,6 +199,28 @@ def test_no_printed_command_makes_a_reading_worse_and_no_doubt_withholds_the_ans
         named, said = replay(run, None, "--node-column", column)
         assert heartbeats(named) == truth and not named["inputs"][0]["doubtful"]
         assert not any("--" in warning for warning in named["inputs"][0]["warnings"])
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_a_printed_command_mends_a_misreading_and_keeps_each_lasting_node(run, seed):
+    """Steady nodes hide in a column, or among visitors. An irregular node may write the same keys as the visitors."""
+    chance = random.Random(seed)
+    interval = chance.choice([20, 60])
+    nodes = NAMES[:chance.randint(2, 5)]
+    has_visitors, has_irregular_node = seed % 3 > 0, seed % 3 == 2
+    truth = dict.fromkeys(nodes, 200)
+    if has_visitors:
+        records = [(interval * number + index, {"host": node, "uptime": number}) for index, node in enumerate(nodes) for number in range(200)]
+        others = [f"guest{chance.randrange(300)}" for _ in range(1500)] + ["shed"] * (150 * has_irregular_node)
+        records += [(chance.uniform(0, 200 * interval), {"host": name, "clicks": 1}) for name in others]
+        lines = [json.dumps({"time": stamp(time), **record}) for time, record in sorted(records, key=lambda each: each[0])]
+    else:
+        lines = ["time,type"] + [f"{stamp(interval * number)},{node}" for number in range(200) for node in nodes]
+    _, said = replay(run, lines)
+    assert commands(said) or has_visitors
+    assert not (commands(said) and has_irregular_node)
+    for options in commands(said):
+        assert heartbeats(replay(run, None, *options)[0]) == truth
 
 
 @pytest.mark.parametrize("seed", range(6))
