@@ -91,8 +91,8 @@ extension SystemTests {
                     "replay", Recordings.path(recording), "--json", "--deadlines", "deadlines.csv", "--events",
                     "events.json")
                 #expect(try await replay.exit() == 0, "\(replay.errors)")
-                // Some recordings have holes, or heartbeats that are as rare as the runs of a job.
-                let notes = ["no arrivals from any node for ", "the heartbeats are about "]
+                // Some recordings have holes, many nodes, or heartbeats that are as rare as the runs of a job.
+                let notes = ["Left out: no arrivals ", "Further periods ", "Of ", "the heartbeats are about "]
                 #expect(replay.errors.allSatisfy { notes.contains(where: $0.hasPrefix) }, "\(replay.errors)")
                 let report = try JSONDecoder().decode(Report.self, from: Data(replay.output.joined().utf8))
                 #expect(report.samples > 1000)
