@@ -57,7 +57,7 @@ let core: [Target] = [
         .core, "PhiIncidents",
         ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiTuning", .heap, .ordered],
         settings: .computing),
-    .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatFormat"]),
+    .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiDurableFiles", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
     .target(
         name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiHeartbeatProtocol", "PhiPlatformFoundation"],

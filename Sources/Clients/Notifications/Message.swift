@@ -42,7 +42,9 @@ extension Incident {
     var topicInKey: String { "\(kind.rawValue)/\(subject)" }
 
     /// In the words of Alertmanager and PagerDuty.
-    var severity: String { kind == .unstable || isAboutUnknownRuns || isAboutRedundancy ? "warning" : "critical" }
+    var severity: String {
+        kind == .unstable || isAboutUnknownRuns || isAboutRedundancy || isAboutDNS ? "warning" : "critical"
+    }
 }
 
 /// What PagerDuty and Alertmanager know an alert by, beside the kind and the subject of its incident.

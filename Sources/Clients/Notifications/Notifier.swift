@@ -18,6 +18,8 @@ package final class Notifier: Sendable {
         /// Until when its role in a cluster holds. A process that wakes from a freeze must not send as if it still had that role.
         var roleEnd = Instant(nanoseconds: .max)
     }
+    /// The number of receivers that the state folder knew at the start, and that were not configured any more.
+    package let goneReceivers: Int
     private let state: Mutex<State>
     private let sender: Sender
     private let senders = DispatchGroup()
@@ -46,9 +48,12 @@ package final class Notifier: Sendable {
         do { if let saved = try files?.readLedgers() { ledgers = try SavedLedgers(saved) } } catch {
             log("the state of the receivers is ignored, because \(error): open incidents are sent again", true)
         }
-        let reconciler = Reconciler(
+        var reconciler = Reconciler(
             receivers, restoring: ledgers, isInCluster: share != nil, seed: .random(in: 0 ... .max),
             at: MonotonicClock.now)
+        // The next start must know of these receivers even if they never get a message.
+        if files != nil, ledgers.receivers.isEmpty, !receivers.isEmpty { reconciler.isUnsaved = true }
+        goneReceivers = ledgers.receivers.keys.count { receivers.successor(of: $0, formerRoles: ledgers.roles) == nil }
         self.canJudge = canJudge
         self.wallClock = wallClock
         self.log = log

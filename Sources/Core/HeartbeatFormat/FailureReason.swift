@@ -11,9 +11,10 @@ package struct FailureReason: Hashable, Sendable {
     package var backWithin: Duration?
     /// What a prober checks, such as a URL.
     package private(set) var target: String?
-    /// Only a prober sends these two.
+    /// Only a prober sends these three.
     package var tally: ProbeTally?
     package var provisional: ProvisionalHeartbeat?
+    package var remarks = ProbeRemarks()
 
     private static let maxTargetBytes = 120
     /// A goodbye must not hide an expected node for longer.
@@ -91,6 +92,7 @@ package struct FailureReason: Hashable, Sendable {
         target = labels["target"].map(Self.fitted)
         tally = ProbeTally(labels: labels, error: error)
         provisional = ProvisionalHeartbeat(frame)
+        remarks = ProbeRemarks(labels: labels)
         if let seconds = labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
             backWithin = .seconds(min(seconds, Self.longestAbsence))
         }
@@ -102,7 +104,12 @@ package struct FailureReason: Hashable, Sendable {
         labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
         tally?.add(to: &labels, withError: onlyNamesTarget)
         provisional?.add(to: &labels)
-        guard let announcement = try? NodeAnnouncement(identity: node, labels: labels) else { return [] }
+        // The remarks are left out of a frame that has no room for them.
+        let withRemarks = try? NodeAnnouncement(
+            identity: node, labels: labels.merging(remarks.labels) { own, _ in own })
+        guard let announcement = withRemarks ?? (try? NodeAnnouncement(identity: node, labels: labels)) else {
+            return []
+        }
         return SideFrame(.reason, announcement, interval: provisional?.heartbeat.announcedInterval ?? 0).bytes
     }
 }

@@ -36,6 +36,8 @@ package enum Blindness: Hashable, Sendable {
     case unclaimedLead(group: String)
     /// Another shard has the jobs that this detector had before its start.
     case movedJobs
+    /// A prober can resolve no name, and goes on with the old addresses of its targets.
+    case dns
 
     /// The subjects of `lockout`, `refusal`, `expiry`, `unknownRuns`, and `unclaimedLead` begin with these.
     fileprivate static let access = "access/"
@@ -48,6 +50,7 @@ package enum Blindness: Hashable, Sendable {
     /// Whether the subject leaves the judgement of all other nodes intact.
     fileprivate static func isAboutSomeNodes(_ subject: String) -> Bool {
         [access, runs, lead].contains(where: subject.hasPrefix) || subject == movedJobs.subject.name
+            || subject == dns.subject.name
     }
 }
 
@@ -58,6 +61,8 @@ extension Incident {
     }
 
     package var isAboutRedundancy: Bool { isAbout(Blindness.lostRedundancy) }
+
+    package var isAboutDNS: Bool { isAbout([.dns]) }
 
     package var isAboutSomeNodes: Bool { kind == .blind && Blindness.isAboutSomeNodes(subject) }
     /// Whether it says that the detector cannot know if some jobs run, or with which result.
@@ -272,6 +277,7 @@ extension Blindness {
         case .unknownRuns(let group): Subject(.blind, Self.runs + group, group: group)
         case .unclaimedLead(let group): Subject(.blind, Self.lead + group, group: group)
         case .movedJobs: Subject(.blind, "moved-jobs")
+        case .dns: Subject(.blind, "dns")
         case .lockout: Subject(.blind, Self.access + "lockout")
         case .refusal(let group): Subject(.blind, Self.access + "refused/\(group)", group: group)
         case .expiry(let group): Subject(.blind, Self.access + "expiring/\(group)", group: group)
@@ -282,7 +288,7 @@ extension Blindness {
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
         case .stateStore, .lostState, .undecided, .movedJobs: .zero
-        case .stalled, .source, .alone, .impairedMember, .lockout, .refusal, .expiry, .unknownRuns: after
+        case .stalled, .source, .alone, .impairedMember, .lockout, .refusal, .expiry, .unknownRuns, .dns: after
         case .unclaimedLead: .seconds(30)
         case .missingMember: max(after, .seconds(45))
         case .missingEtcdMember: max(after, IncidentTiming.reboot)
@@ -308,6 +314,7 @@ extension Blindness {
         case .unclaimedLead(let group):
             "The leader of group \(group) has claimed its jobs, or no 'phi lead' waits for it any more"
         case .movedJobs: "The jobs that have moved are now left to their new shard"
+        case .dns: "No prober reports a failure of DNS any more"
         case .lockout: "No known node is shut out any more"
         case .refusal(let group): "No node of group \(group) is refused any more"
         case .expiry(let group): "The key of group \(group) is no longer in use by a node that is up"

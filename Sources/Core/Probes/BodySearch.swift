@@ -20,6 +20,9 @@ package struct BodySearch: Sendable {
     /// Whether the rest of the body does not matter.
     package var hasEnough: Bool { size > (isFound ? Self.usualBytes : Self.maxBytes) }
 
+    /// Whether the rest of the body cannot change the outcome.
+    var isSettled: Bool { isFound || hasEnough }
+
     package mutating func read(_ piece: some Collection<UInt8>) {
         let room = max(0, Self.maxBytes - size)
         size += piece.count
@@ -42,7 +45,4 @@ package struct BodySearch: Sendable {
         let place = size > Self.maxBytes ? "the first MiB of the body" : "the body"
         return .failure("\(place) lacks \"\(expected)\"")
     }
-
-    /// For the answer after a redirect.
-    package mutating func restart() { self = BodySearch(for: expected) }
 }

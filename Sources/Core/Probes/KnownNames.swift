@@ -22,7 +22,13 @@ package enum NameAnswer: Hashable, Sendable {
 }
 
 /// What a prober knows of the names that its targets need.
+///
+/// If a name gets no answer, either its own zone is broken, or the prober's DNS is. Only the other names can tell these cases apart.
+/// While they resolve, the name keeps its old addresses for a minute, and then counts as missing. If none resolves, all names keep
+/// their addresses, and the prober reports an outage of DNS. Valid answers may be hours old, so a failure has other names asked again.
 struct KnownNames: Sendable {
+    typealias Query = ProbeDiscovery.Query
+
     enum Lookup: Equatable {
         /// No answer came yet.
         case pending
@@ -34,50 +40,130 @@ struct KnownNames: Sendable {
         var last: NameAnswer?
         /// The last that were found.
         var entries: [NameAnswer.Entry] = []
-        /// Since when DNS says that there are none.
+        /// Since when there are none.
         var missing: (since: Int64, reason: String)?
     }
-    private var names: [ProbeDiscovery.Query: Name] = [:]
+    private var names: [Query: Name] = [:]
+    /// The names whose last lookup a name server has answered with entries.
+    private var resolving: Set<Query> = []
+    /// The names whose last lookup got no answer, each with the instant from which its minute counts.
+    private var unanswered: [Query: Int64] = [:]
+    private var lastResolution = Int64.min
+    private var lastRefresh = Int64.min
+    /// Since when lookups fail and no name resolves.
+    private var troubleSince: Int64?
+    /// Whether that has lasted long enough to be reported.
+    private(set) var hasOutage = false
 
-    mutating func follow(_ query: ProbeDiscovery.Query, into actions: inout [ProberAction]) {
+    private static let timeOfOldAddresses: Int64 = 60_000_000_000  // ns
+    private static let timeUntilOutage: Int64 = 20_000_000_000  // ns
+    private static let refreshInterval: Int64 = 5_000_000_000  // ns
+
+    mutating func follow(_ query: Query, into actions: inout [ProberAction]) {
         if names[query] == nil { actions.append(.follow(query)) }
         names[query, default: Name()].followers += 1
     }
 
-    mutating func followNoLonger(_ query: ProbeDiscovery.Query, into actions: inout [ProberAction]) {
+    mutating func followNoLonger(_ query: Query, into actions: inout [ProberAction]) {
         names[query]?.followers -= 1
         guard names[query]?.followers == 0 else { return }
         names[query] = nil
+        resolving.remove(query)
+        unanswered[query] = nil
         actions.append(.followNoLonger(query))
+        if unanswered.isEmpty { endTrouble(into: &actions) }
     }
 
-    /// - Returns: Whether the answer differs from the one before.
+    /// Whether the last lookup of any name got no answer.
+    var hasFailures: Bool { !unanswered.isEmpty }
+
+    func isFollowed(_ query: Query) -> Bool { names[query] != nil }
+
+    /// Whether the name gets no answer, and its former entries still count.
+    func usesOldEntries(_ query: Query) -> Bool {
+        unanswered[query] != nil && names[query]?.missing == nil && names[query]?.entries.isEmpty == false
+    }
+
+    /// - Parameter isFromServer: False for an answer from `/etc/hosts`, which does not show that DNS works.
+    /// - Returns: Whether a lookup may have another result than before.
     mutating func apply(
-        _ answer: NameAnswer, to query: ProbeDiscovery.Query, at now: Int64, into actions: inout [ProberAction]
+        _ answer: NameAnswer, to query: Query, isFromServer: Bool, at now: Int64, into actions: inout [ProberAction]
     ) -> Bool {
-        guard var name = names[query], name.last != answer else { return false }
-        name.last = answer
+        guard let former = names[query] else { return false }
+        let isNew = former.last != answer
+        names[query]?.last = answer
+        resolving.remove(query)
         switch answer {
-        case .found(let entries): (name.entries, name.missing) = (entries, nil)
+        case .found(let entries):
+            names[query]?.entries = entries
+            names[query]?.missing = nil
+            unanswered[query] = nil
+            if isFromServer {
+                resolving.insert(query)
+                lastResolution = now
+            }
         case .missing(let reason):
-            name.missing = (name.missing?.since ?? now, reason)
-            actions.append(.log(.missing(name: query.name, reason: reason)))
-        case .unanswered(let reason): actions.append(.log(.unanswered(name: query.name, reason: reason)))
+            names[query]?.missing = (former.missing?.since ?? now, reason)
+            unanswered[query] = nil
+            if isNew { actions.append(.log(.missing(name: query.name, reason: reason))) }
+        case .unanswered(let reason):
+            if isNew { actions.append(.log(.unanswered(name: query.name, reason: reason))) }
+            noteFailure(of: query, at: now, into: &actions)
+            guard isOverdue(query, at: now) else { return isNew }
+            names[query]?.missing = (now, reason)
+            actions.append(.log(.abandoned(name: query.name, reason: reason)))
+            return true
         }
-        names[query] = name
-        return true
+        if !resolving.isEmpty || unanswered.isEmpty { endTrouble(into: &actions) }
+        return isNew
+    }
+
+    private mutating func noteFailure(of query: Query, at now: Int64, into actions: inout [ProberAction]) {
+        // An outage does not use up the minute of a name, because the names do not all return at the same instant.
+        if unanswered[query] == nil || hasOutage { unanswered[query] = now }
+        guard resolving.isEmpty else { return refreshOthers(at: now, into: &actions) }
+        let since = troubleSince ?? now
+        troubleSince = since
+        guard !hasOutage, now - since >= Self.timeUntilOutage else { return }
+        hasOutage = true
+        unanswered = unanswered.mapValues { _ in now }
+        actions.append(.log(.dnsOutage(isOver: false)))
+    }
+
+    /// One name is enough to show that DNS works. If that one has brought no answer, all are asked.
+    private mutating func refreshOthers(at now: Int64, into actions: inout [ProberAction]) {
+        guard now >= lastRefresh + Self.refreshInterval else { return }
+        let count = lastResolution >= lastRefresh ? 1 : resolving.count
+        actions += resolving.sorted { $0.name < $1.name }.prefix(count).map(ProberAction.refresh)
+        lastRefresh = now
+    }
+
+    /// Whether the name's minute is over, and another name has resolved in the second half of that minute or later.
+    private func isOverdue(_ query: Query, at now: Int64) -> Bool {
+        guard usesOldEntries(query), let since = unanswered[query] else { return false }
+        return now - since >= Self.timeOfOldAddresses && lastResolution >= since + Self.timeOfOldAddresses / 2
+    }
+
+    private mutating func endTrouble(into actions: inout [ProberAction]) {
+        if hasOutage { actions.append(.log(.dnsOutage(isOver: true))) }
+        hasOutage = false
+        troubleSince = nil
     }
 
     /// - Parameter instant: If the name vanished after this instant, its last entries still count.
     func lookUp(_ query: ProbeDiscovery.Query, asOf instant: Int64 = .max) -> Lookup {
         guard let name = names[query], let last = name.last else { return .pending }
         if let missing = name.missing, missing.since <= instant || name.entries.isEmpty {
-            return .failed("cannot resolve \(query.name): \(missing.reason)")
+            return Self.failure(of: query, missing.reason)
         }
         if name.entries.isEmpty, case .unanswered(let reason) = last {
-            return .failed("cannot resolve \(query.name): \(reason)")
+            return Self.failure(of: query, reason)
         }
         return .found(name.entries)
+    }
+
+    private static func failure(of query: Query, _ reason: String) -> Lookup {
+        .failed("cannot resolve \(query.name): \(Punycode.advice(on: query.name) ?? reason)")
     }
 
     /// The addresses of a host that needs no lookup; nil for other hosts.

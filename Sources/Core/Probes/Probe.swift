@@ -34,7 +34,7 @@ package struct Probe: Hashable, Sendable {
     }
 }
 
-/// A GET request. A status from 200 to 399 is a success.
+/// A GET request.
 package struct HTTPCheck: Hashable, Sendable {
     package struct Header: Hashable, Sendable {
         package var name: String
@@ -63,6 +63,9 @@ package struct HTTPCheck: Hashable, Sendable {
     package var caFile: String?
     /// A text that the body must contain; empty: any body will do.
     package var expect = ""
+    /// The statuses that are a success, sorted; nil: those from 200 to 399.
+    package var statuses: [Int]?
+    package var redirects = RedirectRule.withinHost
 
     package init(port: UInt16) { self.port = port }
 }
@@ -98,6 +101,8 @@ package struct ProbeTarget: Hashable, Sendable {
     package var startup: Probe?
     /// Whether `probe` is a readiness probe. Its initial delay ends when the target is ready.
     package var isReadiness = false
+    /// The host and port of a URL that has no stated name; nil for other targets. `NameHistory` derives its name from that.
+    package var defaultName: String?
 
     package init(identity: NodeIdentity, host: String, probe: Probe) {
         (self.identity, self.host, self.probe) = (identity, host, probe)

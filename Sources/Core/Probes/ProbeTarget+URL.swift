@@ -75,6 +75,7 @@ extension Probe.Check {
         default:
             var request = HTTPCheck(port: port)
             (request.isSecure, request.path) = (scheme == "https", path.hasPrefix("/") ? String(path) : "/" + path)
+            request.redirects = .withinSite(warns: true)
             request.credentials = login.map { login in
                 let user = login.prefix { $0 != ":" }
                 return .init(user: user.percentDecoded, password: login[user.endIndex...].dropFirst().percentDecoded)

@@ -11,7 +11,7 @@ package struct ProbedFleet: Sendable {
     private(set) var nodes: [ProbedNode?] = []
     /// Two targets under one name would speak for each other.
     private(set) var numbers: [NodeIdentity: Int] = [:]
-    private(set) var names = KnownNames()
+    var names = KnownNames()
     /// What was logged about listed targets that are not probed, as long as it is true.
     var omissions: Set<ProberNote> = []
     var actions: [ProberAction] = []
@@ -19,7 +19,9 @@ package struct ProbedFleet: Sendable {
     private var starts = TimingWheel()
     private var timeouts = TimingWheel()
     /// Nodes whose probe waits for the first answer about a name.
-    private var waiting: [ProbeDiscovery.Query: Set<Int>] = [:]
+    var waiting: [ProbeDiscovery.Query: Set<Int>] = [:]
+    /// The targets of the plan that share a host, and have no stated names.
+    private(set) var sharingHost: Set<NodeIdentity> = []
     private var requests: UInt64 = 0
     /// The running probes beyond the first one of each target.
     private var overlappingProbes = 0
@@ -53,9 +55,12 @@ package struct ProbedFleet: Sendable {
         try new.checkLabels()
         // Before any name loses a follower, so that its last answer is kept.
         for discovery in new.discoveries { names.follow(discovery.query, into: &actions) }
+        let held = nodes.flatMap { $0?.queries ?? [] }
+        for query in held { names.follow(query, into: &actions) }
         removeOutdatedTargets(for: new, at: now)
         for discovery in plan.discoveries { names.followNoLonger(discovery.query, into: &actions) }
         plan = new
+        sharingHost = new.targetsSharingHost
         var configured: Set<NodeIdentity> = []
         for target in plan.targets {
             guard configured.insert(target.identity).inserted else {
@@ -65,6 +70,8 @@ package struct ProbedFleet: Sendable {
             if numbers[target.identity] == nil { try add(target, origin: .configured, at: now) }
         }
         followListings(at: now)
+        for query in held { followNoLonger(query) }
+        for number in nodes.indices { updateRemarks(number) }
         for former in plan.formerTargets where numbers[former.identity] == nil {
             dismiss(try add(former.standIn, origin: .removed, at: now), under: plan, at: now)
         }
@@ -88,6 +95,7 @@ package struct ProbedFleet: Sendable {
 
     /// Says goodbye for a target that a plan lacks. A plan without any target stops the prober, which may be a mistake.
     private mutating func dismiss(_ number: Int, under plan: ProbePlan, at now: Int64) {
+        nodes[number]?.note(ProbeRemarks(), into: &actions)
         if plan.isEmpty, let node = nodes[number] {
             actions.append(.describe(number, .stoppedProber(of: node.target.identity)))
         }
@@ -136,16 +144,6 @@ package struct ProbedFleet: Sendable {
         }
     }
 
-    /// Applies what a name server said.
-    package mutating func apply(_ answer: NameAnswer, to query: ProbeDiscovery.Query, at now: Int64) {
-        let isNew = names.apply(answer, to: query, at: now, into: &actions)
-        // A name or a place may have become free.
-        if isNew || !omissions.isEmpty, plan.discoveries.contains(where: { $0.query == query }) {
-            followListings(at: now)
-        }
-        for number in waiting.removeValue(forKey: query)?.sorted() ?? [] { beginOverdue(number, at: now) }
-    }
-
     // MARK: Targets
 
     /// Its first probe does not wait for a slot: after a restart of the prober, the detector may be counting the silence.
@@ -173,7 +171,7 @@ package struct ProbedFleet: Sendable {
         numbers[node.target.identity] = nil
         free.append(number)
         for query in node.queries {
-            names.followNoLonger(query, into: &actions)
+            followNoLonger(query)
             waiting[query]?.remove(number)
             if waiting[query]?.isEmpty == true { waiting[query] = nil }
         }
@@ -234,7 +232,7 @@ package struct ProbedFleet: Sendable {
         return true
     }
 
-    private mutating func beginOverdue(_ number: Int, at now: Int64) {
+    mutating func beginOverdue(_ number: Int, at now: Int64) {
         guard let node = nodes[number], let turn = node.overdue, node.canBegin(hasSpareFiles: hasSpareFiles) else {
             return
         }
@@ -252,7 +250,7 @@ package struct ProbedFleet: Sendable {
     }
 
     /// The only way to add or remove running probes, or to move their deadlines.
-    private mutating func change(_ number: Int, _ edit: (inout ProbedNode, inout [ProberAction]) -> Void) {
+    mutating func change(_ number: Int, _ edit: (inout ProbedNode, inout [ProberAction]) -> Void) {
         guard var node = nodes[number].take() else { return }
         overlappingProbes -= node.running.attempts.dropFirst().count
         edit(&node, &actions)
@@ -265,38 +263,22 @@ package struct ProbedFleet: Sendable {
         nodes[number] = node
     }
 
-    private mutating func addresses(of node: ProbedNode, at now: Int64) -> KnownNames.Lookup {
-        if case .placeholder(let query) = node.origin {
-            let lookup = names.lookUp(query)
-            if case .found = lookup { return .failed("no target of \(query.name) can be probed") }
-            return lookup
-        }
-        guard let host = node.target.host(of: node.rule.present.check) else { return .found([]) }
-        if let fixed = KnownNames.fixedAddresses(of: host) { return .found(fixed.map { .init(host: $0) }) }
-        // The host of a service vanishes from DNS together with its record, but the two answers expire at different times.
-        let instant: Int64 =
-            node.origin == .configured ? .max : node.listing == .listed ? now - Self.timeUnlisted : .min
-        let lookup = names.lookUp(.addresses(host), asOf: instant)
-        if lookup == .pending { waiting[.addresses(host), default: []].insert(node.number) }
-        return lookup
-    }
-
     /// - Parameter index: Among the node's running probes, as in the functions below.
-    private mutating func request(_ number: Int, _ index: Int) {
+    mutating func request(_ number: Int, _ index: Int) {
         requests += 1
         let ticket = ProbeTicket(target: number, request: requests)
         nodes[number]?.running.attempts[index].ticket = ticket
         guard let node = nodes[number] else { return }
         let probe = node.rule.present
         let address = node.running.attempts[index].addresses.first
-        if let address { nodes[number]?.addresses.asked(at: address) }
+        if let address { nodes[number]?[addressesOf: index].asked(at: address) }
         let request = ProbeRequest(
             ticket: ticket, node: node.key, probe: probe, host: node.target.host(of: probe.check) ?? "",
-            address: address ?? "")
+            address: address ?? "", redirect: node.running.attempts[index].redirect)
         actions.append(.begin(request))
     }
 
-    private func index(of ticket: ProbeTicket) -> Int? {
+    func index(of ticket: ProbeTicket) -> Int? {
         guard nodes.indices.contains(ticket.target) else { return nil }
         return nodes[ticket.target]?.running.attempts.firstIndex { $0.ticket == ticket }
     }
@@ -309,10 +291,10 @@ package struct ProbedFleet: Sendable {
     package mutating func finish(_ ticket: ProbeTicket, _ outcome: ProbeOutcome, at now: Int64) {
         let number = ticket.target
         guard let index = index(of: ticket), var attempt = nodes[number]?.running.attempts[index] else { return }
-        let address = attempt.addresses.popFirst()
+        attempt.addresses = attempt.addresses.dropFirst()
         switch outcome {
         case .success, .failure:
-            if let address { nodes[number]?.addresses.answered(at: address) }
+            nodes[number]?.noteAnswer(to: index)
             return conclude(number, index, outcome, at: now)
         case .unreachable: attempt.refusal = attempt.refusal ?? outcome
         case .unknown, .unanswered: break
@@ -350,8 +332,12 @@ package struct ProbedFleet: Sendable {
         }
     }
 
-    private mutating func conclude(_ number: Int, _ index: Int, _ outcome: ProbeOutcome, at now: Int64) {
+    mutating func conclude(_ number: Int, _ index: Int, _ outcome: ProbeOutcome, at now: Int64) {
         guard let began = nodes[number]?.running.attempts[index].began else { return }
+        if outcome.isSuccess, nodes[number]?.redirectHosts.isEmpty == false {
+            changeRedirectHosts(of: number) { $0.removeUnused(since: began) }
+        }
+        updateRemarks(number)
         change(number) { node, actions in node.conclude(index, with: outcome, at: now, into: &actions) }
         if nodes[number]?.hasLeft == true { return cancel(number) }
         if case .unlisted(let since, _) = nodes[number]?.listing, began >= since { retire(number, at: now) }

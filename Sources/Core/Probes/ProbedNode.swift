@@ -27,7 +27,9 @@ struct ProbedNode: Sendable {
     var running = RunningProbes()
     /// A turn whose probe could not begin, because of earlier probes or an unresolved name. As in kubelet, it begins as soon as it can.
     var overdue: RunningProbes.Turn?
-    var addresses = AddressChoice()
+    var redirectHosts = RedirectHosts()
+    private(set) var addresses = AddressChoice()
+    private(set) var remarks = ProbeRemarks()
     private(set) var rule: ProbeRule
     private(set) var nextSlot: Int64
     /// Those of the startup probe, until it has succeeded.
@@ -56,17 +58,46 @@ struct ProbedNode: Sendable {
 
     var hasLeft: Bool { if case .left = listing { true } else { false } }
 
-    /// The names that its checks need.
-    var queries: [ProbeDiscovery.Query] {
-        [target.probe.check, target.startup?.check].compactMap { $0.flatMap(target.host) }
-            .filter { KnownNames.fixedAddresses(of: $0) == nil }.map { .addresses($0) }
-    }
+    /// The names that its checks and their redirects need.
+    var queries: [ProbeDiscovery.Query] { target.queries + ProbeDiscovery.Query.all(for: redirectHosts.names) }
 
     /// What is probed, and how its last probes have ended; nil if nothing is probed.
     var description: FailureReason? {
         var description = target.location.map { FailureReason(naming: $0, of: target.identity) }
         description?.tally = history.tally
+        description?.remarks = remarks
         return description
+    }
+
+    /// Whether this is the host that its probes ask first.
+    func isOwn(_ host: String) -> Bool { target.host(of: rule.present.check)?.lowercased() == host }
+
+    /// The choice among the addresses of the host that a running probe asks at present.
+    subscript(addressesOf index: Int) -> AddressChoice {
+        get { otherHost(of: index).map { redirectHosts[$0] ?? AddressChoice() } ?? addresses }
+        set {
+            if let host = otherHost(of: index) { redirectHosts[host] = newValue } else { addresses = newValue }
+        }
+    }
+
+    /// Nil unless a redirect has led a running probe to another host.
+    private func otherHost(of index: Int) -> String? {
+        guard let host = running.attempts[index].redirect?.url.host, !isOwn(host) else { return nil }
+        return host
+    }
+
+    /// The address that a running probe has asked has answered, with whatever result.
+    mutating func noteAnswer(to index: Int) {
+        if let address = running.attempts[index].addresses.first { self[addressesOf: index].answered(at: address) }
+    }
+
+    /// Tells the detector at once if the remarks have changed. A node that has left has none.
+    mutating func note(_ new: ProbeRemarks, into actions: inout [ProberAction]) {
+        guard new != remarks, !hasLeft else { return }
+        remarks = new
+        guard let description else { return }
+        actions.append(.describe(number, description))
+        actions.append(.explain(number, description))
     }
 
     /// - Parameter hasSpareFiles: Whether the prober can afford a second connection to a target.
@@ -99,9 +130,14 @@ struct ProbedNode: Sendable {
 
     /// Applies the outcome of a whole probe.
     /// - Parameter index: Among the running probes.
-    mutating func conclude(_ index: Int, with outcome: ProbeOutcome, at now: Int64, into actions: inout [ProberAction])
-    {
+    mutating func conclude(_ index: Int, with last: ProbeOutcome, at now: Int64, into actions: inout [ProberAction]) {
         let attempt = running.attempts[index]
+        let outcome = attempt.redirect == nil ? last : last.afterRedirect(to: otherHost(of: index))
+        if case .success(let warning) = outcome, target.probe.isOfURL {
+            var new = remarks
+            new.note(redirect: warning)
+            note(new, into: &actions)
+        }
         record(outcome, of: attempt, into: &actions)
         let counting = running.end(index, with: outcome)
         guard !attempt.isOvertaken else { return }
@@ -149,6 +185,7 @@ struct ProbedNode: Sendable {
         let location = target.location(of: rule.present.check)
         var reason = outcome.reason.map { FailureReason($0, of: target.identity, probing: location) }
         reason?.tally = history.tally
+        reason?.remarks = remarks
         // Only a failure takes the number of its slot. The next success may come in the same slot, and must be a real heartbeat.
         if report == .provisionalHeartbeat, let heartbeat = heartbeat(at: due) {
             if !outcome.isSuccess { lastHeartbeat = heartbeat.sequence }
@@ -164,6 +201,7 @@ struct ProbedNode: Sendable {
     }
 
     mutating func leave(at now: Int64, into actions: inout [ProberAction]) {
+        note(ProbeRemarks(), into: &actions)
         (listing, overdue) = (.left(since: now, goodbyes: 1), nil)
         send(.leaving, at: now, into: &actions)
         if case .discovered = origin { actions.append(.log(.dropped(target.identity, saidGoodbye: true))) }
@@ -191,5 +229,18 @@ struct ProbedNode: Sendable {
         guard lastHeartbeat.map({ Int32(bitPattern: sequence &- $0) > 0 }) ?? true else { return nil }
         return Heartbeat(
             key: key, sequence: sequence, sent: instant, announcedInterval: target.probe.period.nanoseconds)
+    }
+}
+
+extension ProbeTarget {
+    /// The names that its checks need.
+    var queries: [ProbeDiscovery.Query] {
+        ProbeDiscovery.Query.all(for: [probe.check, startup?.check].compactMap { $0.flatMap(host) })
+    }
+}
+
+extension ProbeDiscovery.Query {
+    fileprivate static func all(for hosts: [String]) -> [Self] {
+        hosts.filter { KnownNames.fixedAddresses(of: $0) == nil }.map { .addresses($0) }
     }
 }

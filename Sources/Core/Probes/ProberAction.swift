@@ -6,6 +6,8 @@ package enum ProberAction: Sendable {
     /// Look a name up, and again whenever the answer expires.
     case follow(ProbeDiscovery.Query)
     case followNoLonger(ProbeDiscovery.Query)
+    /// Look a name up now, although its answer is still valid.
+    case refresh(ProbeDiscovery.Query)
     case begin(ProbeRequest)
     case cancel(ProbeTicket)
     /// The interval is in nanoseconds.
@@ -27,6 +29,8 @@ package struct ProbeRequest: Sendable {
     package var host: String
     /// Where to connect; empty for a program.
     package var address: String
+    /// Nil for the first request of a probe.
+    package var redirect: HTTPRedirect?
 }
 
 /// What an operator should read in the log.
@@ -35,6 +39,10 @@ package enum ProberNote: Hashable, Sendable {
     case changed(NodeIdentity, ProbeOutcome)
     case unanswered(name: String, reason: String)
     case missing(name: String, reason: String)
+    /// A name has had no answer for a minute, while other names had. Its old addresses are no longer used.
+    case abandoned(name: String, reason: String)
+    /// No name resolves any more, or that trouble has ended.
+    case dnsOutage(isOver: Bool)
     /// DNS no longer lists a target, and it is no longer probed.
     case dropped(NodeIdentity, saidGoodbye: Bool)
     /// Another target has this name.

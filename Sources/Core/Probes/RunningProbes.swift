@@ -14,6 +14,8 @@ struct RunningProbes: Sendable {
         var addresses: ArraySlice<String> = []
         /// Nil while no request is on its way.
         var ticket: ProbeTicket?
+        /// The last redirect that it has followed.
+        var redirect: HTTPRedirect?
         /// The first failure to connect.
         var refusal: ProbeOutcome?
         /// What has arrived instead of the expected text. It is the error if the time runs out.

@@ -31,10 +31,14 @@ struct ProblemSources: Sendable {
         return facts.problems
     }
 
-    /// Sentences about nodes that have said goodbye, and may need watching all the same. They are no problems, because
-    /// that may be intended.
+    /// Sentences about nodes whose death could go unnoticed, such as those that have said goodbye and may need watching all the same.
+    /// They are no problems, because that may be intended.
     var warningsOfUnwatchedNodes: [String] {
-        [links.downNodes.unprobed.withLock { $0 }].compactMap(\.self) + links.access.warningsOfRefusedSuccessors
+        var warnings = [links.downNodes.goneReceivers.withLock { $0 }, links.downNodes.unprobed.withLock { $0 }]
+            .compactMap(\.self)
+        warnings += links.access.warningsOfRefusedSuccessors
+        warnings += links.downNodes.probeWarnings.withLock { $0.doubts }
+        return warnings
     }
 
     /// The sentences above a view of the fleet.

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiProbes
 
 /// A parsed configuration, with the origin of each part.
 package struct EffectiveConfiguration: Sendable {
@@ -9,11 +10,21 @@ package struct EffectiveConfiguration: Sendable {
     package let yaml: [String]
     /// Whether the user set the address for HTTP. Otherwise a detector may run without it.
     package let isHTTPRequired: Bool
+    private let builder: ConfigurationBuilder
 
     init(_ builder: ConfigurationBuilder, warnings: [String]) {
         (configuration, self.warnings) = (builder.configuration, warnings)
         isHTTPRequired = builder.locations["http"] != nil
         yaml = ConfigurationText(builder).lines
+        self.builder = builder
+    }
+
+    /// As `yaml`, but the listed URLs have the names of this plan. Default names depend on earlier lists.
+    package func yaml(probing plan: ProbePlan) -> [String] {
+        guard case .list(let list) = configuration.probe, list.plan.targets != plan.targets else { return yaml }
+        var named = builder
+        named.configuration.probe = .list(ProbeFile(plan))
+        return ConfigurationText(named).lines
     }
 }
 

@@ -28,6 +28,8 @@ extension ServiceConfiguration {
         var profile: String? = "any"
         /// It is no setting, so configurations that differ only in their files are equal.
         package var file: LoadedFile?
+        /// Whether there is a file, and it has no key. Comments do not count.
+        package var isFileEmpty = false
 
         package static func == (lhs: Provenance, rhs: Provenance) -> Bool { lhs.profile == rhs.profile }
         package func hash(into hasher: inout Hasher) { hasher.combine(profile) }

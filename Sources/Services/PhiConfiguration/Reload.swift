@@ -10,11 +10,23 @@ package struct Reload: Hashable, Sendable {
     package var refused: [String] = []
 }
 
+/// A reload has found the configuration file empty. A full disk or a broken template causes that more often than a person does.
+package struct EmptiedConfiguration: Error, CustomStringConvertible {
+    package let description =
+        "the configuration file has become empty: restore it, or write 'notify: []' into it if you want the defaults"
+}
+
 extension ServiceConfiguration {
+    /// Refuses a file that has lost all its keys. A detector that has started with an empty file can still reload its other files.
+    package func checkReload(from old: ServiceConfiguration) throws(EmptiedConfiguration) {
+        if provenance.isFileEmpty, !old.provenance.isFileEmpty { throw EmptiedConfiguration() }
+    }
+
     /// How far a running service can change from `old` to this configuration.
     package func changes(from old: ServiceConfiguration) -> Reload {
         var reload = Reload(configuration: old)
         reload.configuration.provenance.file = provenance.file
+        reload.configuration.provenance.isFileEmpty = provenance.isFileEmpty
         for key in ConfigurationKey.all {
             if case .applied(let apply) = key.reload { apply(self, &reload) }
         }

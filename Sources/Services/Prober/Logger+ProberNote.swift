@@ -15,10 +15,16 @@ extension Logger {
             error("cannot probe a target", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .unanswered(let name, let reason):
             warning(
-                "cannot resolve a name; the last answer stays in use",
+                "cannot resolve a name; the last answer stays in use for now",
                 metadata: ["name": "\(name)", "reason": "\(reason)"])
         case .missing(let name, let reason):
             warning("a name is not in DNS", metadata: ["name": "\(name)", "reason": "\(reason)"])
+        case .abandoned(let name, let reason):
+            warning(
+                "a name has not resolved for a minute, while others do; its probes fail",
+                metadata: ["name": "\(name)", "reason": "\(reason)"])
+        case .dnsOutage(isOver: false): warning("DNS resolves no name; the last answers stay in use")
+        case .dnsOutage(isOver: true): info("the outage of DNS is over")
         case .dropped(let node, saidGoodbye: true):
             info("a target left DNS while it worked; it says goodbye", metadata: ["node": "\(node)"])
         case .dropped(let node, saidGoodbye: false):

@@ -3,26 +3,49 @@ import PhiCAres
 import PhiPlatform
 import PhiProbes
 
-/// Asks DNS about names, and again whenever an answer is no longer valid.
+/// Asks DNS about names, and again whenever an answer is no longer valid, or the system has other name servers.
 final class NameResolver {
+    struct Reply {
+        var query: ProbeDiscovery.Query
+        var answer: NameAnswer
+        /// False if c-ares has answered by itself, from `/etc/hosts`.
+        var isFromServer: Bool
+    }
     private var followed: Set<ProbeDiscovery.Query> = []
-    /// Number of lookups that wait for an answer.
-    private var pending = 0
+    /// The names whose lookups wait for an answer.
+    private var pending: Set<ProbeDiscovery.Query> = []
     private var due: [ProbeDiscovery.Query: Int64] = [:]
     /// No name is due before; nil if none is.
     private var firstDue: Int64?
-    private var answers: [(ProbeDiscovery.Query, NameAnswer)] = []
+    private var replies: [Reply] = []
+    /// The name whose lookup begins at this moment. No name server can answer so soon.
+    private var beginning: ProbeDiscovery.Query?
     private let files: ReadinessSet
+    private let servers: [String]
     private var channel: ares_channel?
+    /// What the system's file had when the channel was opened. c-ares reads that file only then.
+    private var systemSettings: String?
+    private var nextComparison = Int64.min
 
     /// Answers are kept at least for this time, whatever they say.
     private static let minValidity: Int64 = 5_000_000_000  // ns
+    private static let comparisonInterval: Int64 = 1_000_000_000  // ns
+    private static var presentSystemSettings: String? { readText(of: "/etc/resolv.conf", size: 16_384) }
 
     /// - Parameter servers: Empty: those of the system.
     /// - Throws: If c-ares cannot use them.
     init(servers: [String], watching files: ReadinessSet) throws(CannotResolve) {
         self.files = files
+        self.servers = servers
         _ = Self.initialisation
+        systemSettings = Self.presentSystemSettings
+        channel = try openChannel()
+    }
+    private static let initialisation = ares_library_init(ARES_LIB_INIT_ALL)
+
+    deinit { if let channel { ares_destroy(channel) } }
+
+    private func openChannel() throws(CannotResolve) -> ares_channel? {
         var options = ares_options()
         (options.timeout, options.tries) = (2000, 2)  // ms
         options.sock_state_cb = { context, descriptor, isReadable, isWritable in
@@ -35,22 +58,44 @@ final class NameResolver {
             files.watch(descriptor, for: interest, as: ReadyFile.names(descriptor: descriptor).token)
         }
         options.sock_state_cb_data = Unmanaged.passUnretained(self).toOpaque()
-        let mask = ARES_OPT_SOCK_STATE_CB | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES
-        var status = ares_init_options(&channel, &options, mask)
+        let mask = ARES_OPT_SOCK_STATE_CB | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | phi_ares_disable_cache(&options)
+        var opened: ares_channel?
+        var status = ares_init_options(&opened, &options, mask)
         if status == ARES_SUCCESS, !servers.isEmpty {
-            status = ares_set_servers_ports_csv(channel, servers.joined(separator: ","))
+            status = ares_set_servers_ports_csv(opened, servers.joined(separator: ","))
+            if status != ARES_SUCCESS { ares_destroy(opened) }
         }
         guard status == ARES_SUCCESS else {
             throw CannotResolve(servers: servers, reason: String(cString: ares_strerror(status)))
         }
+        return opened
     }
-    private static let initialisation = ares_library_init(ARES_LIB_INIT_ALL)
 
-    deinit { if let channel { ares_destroy(channel) } }
+    /// Other name servers may give other answers, so all names are asked again. If no channel can be opened, the next comparison
+    /// tries again.
+    private func followSystemSettings(at now: Int64) {
+        guard now >= nextComparison, !followed.isEmpty else { return }
+        nextComparison = now + Self.comparisonInterval
+        // A file that cannot be read may just be being replaced, or the process may lack a descriptor.
+        guard let settings = Self.presentSystemSettings, settings != systemSettings, let opened = try? openChannel()
+        else { return }
+        ares_destroy(channel)
+        channel = opened
+        systemSettings = settings
+        pending = []
+        for query in followed { refresh(query) }
+    }
 
     func follow(_ query: ProbeDiscovery.Query) {
         followed.insert(query)
-        (due[query], firstDue) = (.min, .min)
+        refresh(query)
+    }
+
+    /// Asks for a name soon, unless its lookup is on its way.
+    func refresh(_ query: ProbeDiscovery.Query) {
+        guard followed.contains(query), !pending.contains(query) else { return }
+        due[query] = .min
+        firstDue = .min
     }
 
     func followNoLonger(_ query: ProbeDiscovery.Query) {
@@ -58,13 +103,13 @@ final class NameResolver {
         due[query] = nil
     }
 
-    /// The answers since the last call.
-    func dequeueAnswers() -> [(ProbeDiscovery.Query, NameAnswer)] { exchange(&answers, with: []) }
+    /// Those since the last call.
+    func dequeueReplies() -> [Reply] { exchange(&replies, with: []) }
 
     /// When to call `proceed(at:)`; nil if nothing is to be done.
     func wakeUp(at now: Int64) -> Int64? {
         let next = firstDue
-        guard pending > 0 else { return next }
+        guard !pending.isEmpty else { return next }
         var time = timeval()
         guard ares_timeout(channel, nil, &time) != nil else { return next }
         let timeout = now.addingSaturated(Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_usec) * 1000)
@@ -73,11 +118,12 @@ final class NameResolver {
 
     /// Asks for names whose answer is no longer valid, and repeats questions that were not answered.
     func proceed(at now: Int64) {
+        followSystemSettings(at: now)
         if let firstDue, firstDue <= now {
             for (query, instant) in due where instant <= now { lookUp(query) }
             self.firstDue = due.values.min()
         }
-        if pending > 0 { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
+        if !pending.isEmpty { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
     }
 
     /// A socket is ready.
@@ -100,7 +146,9 @@ final class NameResolver {
 
     private func lookUp(_ query: ProbeDiscovery.Query) {
         due[query] = nil
-        pending += 1
+        pending.insert(query)
+        beginning = query
+        defer { beginning = nil }
         let lookup = Unmanaged.passRetained(Lookup(self, query)).toOpaque()
         switch query {
         case .addresses(let name):
@@ -128,7 +176,7 @@ final class NameResolver {
     private static func answered(_ context: UnsafeMutableRawPointer?, _ status: Int32, _ read: () -> Records?) {
         guard let context else { return }
         let lookup = Unmanaged<Lookup>.fromOpaque(context).takeRetainedValue()
-        // The resolver is going away, and ends its lookups.
+        // The channel is going away, and ends its lookups.
         guard status != ARES_EDESTRUCTION else { return }
         let records = status == ARES_SUCCESS ? read() : nil
         let answer: NameAnswer =
@@ -138,6 +186,9 @@ final class NameResolver {
                 .missing("the name does not exist")
             } else if status == ARES_ENODATA || records != nil {
                 .missing("the name has no such record")
+            } else if status == ARES_ECONNREFUSED {
+                // c-ares 1.18 has the same code for servers that answer SERVFAIL or REFUSED.
+                .unanswered("could not contact dns servers, or they report a failure")
             } else {
                 .unanswered(
                     String(cString: ares_strerror(status == ARES_SUCCESS ? ARES_EBADRESP : status)).lowercased())
@@ -147,12 +198,12 @@ final class NameResolver {
 
     /// - Parameter validity: In seconds.
     private func note(_ answer: NameAnswer, validity: Int, to query: ProbeDiscovery.Query) {
-        pending -= 1
+        pending.remove(query)
         guard followed.contains(query) else { return }
         let end = SystemClock.monotonic.addingSaturated(
             max(Self.minValidity, Int64(min(validity, 86_400)) * 1_000_000_000))
         (due[query], firstDue) = (end, min(firstDue ?? end, end))
-        answers.append((query, answer))
+        replies.append(Reply(query: query, answer: answer, isFromServer: query != beginning))
     }
 
     private static func read(_ list: ares_addrinfo) -> Records {

@@ -108,13 +108,20 @@ struct ProberRun: ~Copyable {
         }
         let now = Self.now
         if let wakeUp = http.wakeUp, wakeUp <= now { http.proceed() }
-        while let (ticket, outcome) = http.nextOutcome() { fleet.finish(ticket, outcome, at: now) }
+        while let (ticket, ending) = http.nextEnding(at: now) {
+            switch ending {
+            case .outcome(let outcome): fleet.finish(ticket, outcome, at: now)
+            case .redirect(let redirect): fleet.follow(redirect, after: ticket, at: now)
+            }
+        }
         for result in loop.isReadable(slots.commands) ? commands.drain() : [] {
             running.remove(result.request.node)
             fleet.finish(result.request.ticket, result.outcome, at: now)
         }
         names.proceed(at: now)
-        for (query, answer) in names.dequeueAnswers() { fleet.apply(answer, to: query, at: now) }
+        for reply in names.dequeueReplies() {
+            fleet.apply(reply.answer, to: reply.query, isFromServer: reply.isFromServer, at: now)
+        }
     }
 
     /// Also those that follow from requests that end at once.
@@ -128,6 +135,7 @@ struct ProberRun: ~Copyable {
         switch action {
         case .follow(let query): names.follow(query)
         case .followNoLonger(let query): names.followNoLonger(query)
+        case .refresh(let query): names.refresh(query)
         case .begin(let request):
             if let outcome = begin(request) { fleet.finish(request.ticket, outcome, at: Self.now) }
         case .cancel(let ticket):

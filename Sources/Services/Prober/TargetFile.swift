@@ -1,5 +1,6 @@
 import Logging
 import PhiDurableFiles
+import PhiHeartbeatProtocol
 import PhiProbes
 
 /// Keeps the names of a detector's own targets in its state directory.
@@ -24,5 +25,49 @@ struct TargetFile {
         } catch {
             logger.warning("cannot save the list of probed targets: \(error)")
         }
+    }
+}
+
+/// Keeps the default names that URLs have had in a detector's state directory.
+struct NameFile {
+    private let path: String
+    private let logger: Logger
+
+    init(in directory: String, logger: Logger) {
+        path = "\(directory)/target-names"
+        self.logger = logger
+    }
+
+    func read() -> NameHistory {
+        do {
+            return try DurableFile.existingCopies(at: path)?.read().map(NameHistory.init(json:)) ?? NameHistory()
+        } catch {
+            logger.warning("ignoring the saved names of probed URLs: \(error)", metadata: ["file": "\(path)"])
+            return NameHistory()
+        }
+    }
+
+    /// - Returns: Whether it has succeeded.
+    func write(_ history: NameHistory) -> Bool {
+        do {
+            try DurableFile(path: path, layout: .twoCopies).write(WireJSON.encode(history))
+            return true
+        } catch {
+            logger.warning("cannot save the names of probed URLs: \(error)")
+            return false
+        }
+    }
+}
+
+extension NameHistory {
+    private struct Unreadable: Error, CustomStringConvertible {
+        let description = "they are damaged, or a later version of Phi wrote them"
+    }
+
+    init(json: [UInt8]) throws {
+        guard let history = try? WireJSON.decode(NameHistory.self, from: json), history.isUnderstood else {
+            throw Unreadable()
+        }
+        self = history
     }
 }

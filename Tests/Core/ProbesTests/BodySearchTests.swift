@@ -31,11 +31,4 @@ struct `The search in a body` {
         let expected: ProbeOutcome = excess == 0 ? .success() : .failure("the first MiB of the body lacks \"UP\"")
         #expect(search.outcome(warning: nil) == expected)
     }
-
-    @Test func `does not count the body of a redirect`() {
-        var search = BodySearch(for: "UP")
-        search.read(Array("UP".utf8))
-        search.restart()
-        #expect(search.outcome(warning: nil) == .failure("the body lacks \"UP\""))
-    }
 }

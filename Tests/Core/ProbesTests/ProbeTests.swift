@@ -27,24 +27,6 @@ struct `The slots of a target` {
     }
 }
 
-struct `An answer to an HTTP probe` {
-    private func outcome(_ status: Int, to redirect: (String, String)? = nil, after redirects: Int = 0) -> HTTPOutcome {
-        HTTPOutcome(status: status, redirect: redirect.map { (url: $0.0, host: $0.1) }, host: "a", redirects: redirects)
-    }
-
-    @Test func `is a success from 200 to 399`() {
-        for status in [200, 204, 304, 399] { #expect(outcome(status) == .success(warning: nil)) }
-        for status in [0, 100, 199, 400, 404, 503] { #expect(outcome(status) == .failure("status \(status)")) }
-    }
-
-    @Test func `is followed within the host, and fails at the tenth time`() {
-        #expect(outcome(302, to: ("http://A:81/x", "A"), after: 8) == .follow("http://A:81/x"))
-        #expect(outcome(302, to: ("http://a/x", "a"), after: 9) == .failure("stopped after 10 redirects"))
-        for status in [300, 304] { #expect(outcome(status, to: ("http://a/x", "a")) == .success(warning: nil)) }
-        #expect(outcome(301, to: ("http://b/", "b")) == .success(warning: "status 301 leads to another host, b"))
-    }
-}
-
 struct `An answer of a name server` {
     /// A response to a question for `a.b`, with two records that point to that name.
     private static let message: [UInt8] =

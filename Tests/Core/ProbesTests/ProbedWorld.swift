@@ -18,7 +18,9 @@ struct ProbedWorld {
     }
     private enum Step {
         case answer(ProbeTicket, ProbeOutcome)
+        case redirect(ProbeTicket, host: String)
         case lookUp(ProbeDiscovery.Query)
+        case failLookup(ProbeDiscovery.Query)
         case subscribe
     }
     private struct Sender {
@@ -31,6 +33,15 @@ struct ProbedWorld {
     var servers: [String: Server] = [:]
     var zone: [ProbeDiscovery.Query: [NameAnswer.Entry]] = [:]
     var isDNSDown = false
+    /// The names that get no answer, even while DNS works.
+    var brokenNames: Set<String> = []
+    var timeOfFailedLookup: Int64 = 0
+    /// For how long the answers about some names are valid.
+    var validities: [String: Int64] = [:]
+    /// The addresses of the names that need no name server.
+    var hostsFile: [String: String] = [:]
+    /// The hosts whose servers redirect to another host.
+    var redirects: [String: String] = [:]
     /// Whether the prober has no descriptors left.
     var isProberStarved = false
     var maxTargets = 1000
@@ -39,6 +50,7 @@ struct ProbedWorld {
     private(set) var transitions: [Transition] = []
     /// The last reason of each node.
     private(set) var reasons: [NodeIdentity: String] = [:]
+    private(set) var remarks: [NodeIdentity: ProbeRemarks] = [:]
     private(set) var notes: [ProberNote] = []
     private(set) var followed: Set<ProbeDiscovery.Query> = []
     private var prober: ProbedFleet?
@@ -132,15 +144,13 @@ struct ProbedWorld {
     private mutating func take(_ step: Step) {
         switch step {
         case .answer(let ticket, let outcome): prober?.finish(ticket, outcome, at: now)
-        case .lookUp(let query):
-            guard followed.contains(query) else { return }
-            let entries = zone[query] ?? []
-            let answer: NameAnswer =
-                isDNSDown
-                ? .unanswered("timeout") : entries.isEmpty ? .missing("no such name") : .found(entries.sorted())
-            prober?.apply(answer, to: query, at: now)
-            // A service and its hosts expire at different times.
-            schedule(step, in: .seconds(query == .services(query.name) ? 7 : 5))
+        case .redirect(let ticket, let host):
+            let url = HTTPLocation.URL("http://\(host)/", scheme: "http", host: host, port: 80)
+            prober?.follow(HTTPRedirect(to: url, count: 1, cookies: []), after: ticket, at: now)
+        case .lookUp(let query): if followed.contains(query) { lookUp(query) }
+        case .failLookup(let query):
+            prober?.apply(.unanswered("timeout"), to: query, at: now)
+            schedule(.lookUp(query), in: .seconds(5))
         case .subscribe:
             isSubscribed = detector != nil
             // As `NodeHeartbeats` repeats them.
@@ -153,6 +163,27 @@ struct ProbedWorld {
         }
     }
 
+    private mutating func lookUp(_ query: ProbeDiscovery.Query) {
+        if let address = hostsFile[query.name] {
+            prober?.apply(.found([.init(host: address)]), to: query, isFromServer: false, at: now)
+        } else if isDNSDown || brokenNames.contains(query.name) {
+            return schedule(.failLookup(query), in: timeOfFailedLookup)
+        } else {
+            let entries = zone[query] ?? []
+            prober?.apply(entries.isEmpty ? .missing("no such name") : .found(entries.sorted()), to: query, at: now)
+        }
+        // A service and its hosts expire at different times.
+        schedule(.lookUp(query), in: validities[query.name] ?? .seconds(query == .services(query.name) ? 7 : 5))
+    }
+
+    /// As in `NameResolver`, a lookup that is on its way is not repeated.
+    private mutating func refresh(_ query: ProbeDiscovery.Query) {
+        guard let index = steps.firstIndex(where: { if case .lookUp(query) = $0.step { true } else { false } }) else {
+            return
+        }
+        schedule(steps.remove(at: index).step, in: .milliseconds(3))
+    }
+
     // MARK: Actions of the prober
 
     private mutating func perform() {
@@ -162,8 +193,11 @@ struct ProbedWorld {
                 followed.insert(query)
                 schedule(.lookUp(query), in: .milliseconds(3))
             case .followNoLonger(let query): followed.remove(query)
+            case .refresh(let query): refresh(query)
             case .begin(let request):
-                if let outcome = answer(to: request) {
+                if request.redirect == nil, let host = redirects[request.host] {
+                    schedule(.redirect(request.ticket, host: host), in: .milliseconds(2))
+                } else if let outcome = answer(to: request) {
                     schedule(.answer(request.ticket, outcome), in: .milliseconds(2))
                 }
             case .cancel, .describe: break
@@ -198,6 +232,7 @@ struct ProbedWorld {
     }
 
     private mutating func deliver(_ reason: FailureReason) {
+        remarks[reason.node] = reason.remarks
         if !reason.onlyNamesTarget { reasons[reason.node] = reason.text }
         guard isSubscribed, let heartbeat = reason.provisional?.heartbeat,
             [.learning, .trusted].contains(verdict(reason.node))

@@ -1,15 +1,19 @@
 import Foundation
 import PhiConfiguration
+import PhiHeartbeatProtocol
 import PhiInvitations
 import PhiNetworkProfiles
 import PhiPlainText
+import PhiProbes
 import PhiRoles
 import PhiSimulation
 import PhiTestSupport
 
 extension FuzzTarget {
     /// What people write in an editor.
-    static let files: [FuzzTarget] = [text, configuration, probes, manifest, roles, invitation, scenario, profile]
+    static let files: [FuzzTarget] = [
+        text, configuration, probes, targetNames, manifest, roles, invitation, scenario, profile,
+    ]
 
     private static let text = FuzzTarget("text", maxSize: 1200) {
         let sample = "zeit;név\r\n1;😀\r2;b\n"
@@ -65,9 +69,26 @@ extension FuzzTarget {
             - https://shop.test/health
             - {node: db/main, url: 'tcp://db-1:5432', every: 5s, timeout: 2s, failure_threshold: 6}
             - {url: 'https://api.test/', expect: UP, headers: {Accept: text/plain}, verify: false}
+            - {url: 'https://bücher.test/', status: [200, 401], follow_redirects: true}
             """,
         ]
     ) { text in _ = try ProbeFile(parsing: Array(text.utf8), named: "probes.yaml") }
+
+    /// A detector writes it, to its state directory and to etcd.
+    private static let targetNames = FuzzTarget("target-names", maxSize: 1024) {
+        var history = NameHistory()
+        _ = history.name(try twoURLs)
+        return [try WireJSON.encode(history)]
+    } parse: { bytes in
+        var history = NameHistory()
+        history.adopt(try WireJSON.decode(NameHistory.self, from: bytes))
+        let names = history.name(try twoURLs).targets.map(\.identity)
+        try require(Set(names).count == 2, "each URL has its own name")
+    }
+
+    private static var twoURLs: ProbePlan {
+        get throws { try ProbeFile(parsing: Array("[http://a/b, http://a/c]".utf8), named: "probes.yaml").plan }
+    }
 
     private static let manifest = FuzzTarget(
         "manifest", maxSize: 2048,

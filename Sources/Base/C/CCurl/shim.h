@@ -44,6 +44,12 @@ static inline CURLcode phi_curl_get(CURL *transfer, CURLINFO info, long *value) 
 static inline CURLcode phi_curl_get_text(CURL *transfer, CURLINFO info, char **value) {
     return curl_easy_getinfo(transfer, info, value);
 }
+// The caller frees the list.
+static inline struct curl_slist *phi_curl_cookies(CURL *transfer) {
+    struct curl_slist *cookies = NULL;
+    curl_easy_getinfo(transfer, CURLINFO_COOKIELIST, &cookies);
+    return cookies;
+}
 static inline void phi_curl_multi_set(
     CURLM *transfers, curl_socket_callback socket, curl_multi_timer_callback timer, void *context
 ) {

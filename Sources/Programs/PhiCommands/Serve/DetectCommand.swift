@@ -2,6 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
+import PhiDetectorCluster
 import PhiHeartbeatProtocol
 import PhiPlatform
 import PhiProber
@@ -76,9 +77,13 @@ struct DetectCommand: AsyncParsableCommand {
         }
         let targets = try InvalidConfiguration.reported { try effective.configuration.readProbes() }
         if checkConfig {
-            for warning in effective.warnings + targets.warnings { Console.note("phi: \(warning)") }
-            for line in effective.yaml { Console.print(line) }
             let configuration = effective.configuration
+            let logger = configuration.log.format.logger(label: "phi.detect")
+            let plan = LocalProber.preview(of: targets.plan, keptIn: configuration.state, logger: logger)
+            for warning in effective.warnings + targets.warnings + plan.sentencesAboutNames {
+                Console.note("phi: \(warning)")
+            }
+            for line in effective.yaml(probing: plan) { Console.print(line) }
             for sentence in configuration.timeoutForecast + configuration.timeoutTable {
                 Console.print("# \(sentence)")
             }
@@ -87,21 +92,36 @@ struct DetectCommand: AsyncParsableCommand {
             try checkFolders(of: configuration)
             return
         }
+        try await detect(effective, from: read, probing: targets)
+    }
+
+    private func detect(
+        _ effective: EffectiveConfiguration, from read: @escaping @Sendable () throws -> EffectiveConfiguration,
+        probing targets: ProbeFile
+    ) async throws {
         var process = try await DetectorProcess(effective, from: read, label: "phi.detect")
         let logger = process.logger
         let prober = try LocalProber(
             targets.plan(warning: logger), keptIn: effective.configuration.state, logger: logger)
-        process.probed.note(targets.plan)
+        let probed = process.probed
+        probed.note(prober.plan)
+        let sharedNames = try SharedTargetNames(
+            in: effective.configuration.cluster, logger: logger, isNeeded: { prober.hasDefaultNames },
+            merge: { names, isMember in
+                defer { probed.note(prober.plan) }
+                return try prober.merge(namesOfCluster: names, isMember: isMember)
+            })
+        defer { sharedNames?.stop() }
+        process.yaml = { $0.yaml(probing: prober.plan) }
         process.onReady = {
-            prober.save(targets.plan)
+            prober.beginSaving()
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
         }
-        process.onReload = { [probed = process.probed] configuration in
-            let plan = try configuration.readProbes().plan(warning: logger)
-            try prober.follow(plan)
-            prober.save(plan)
-            probed.note(plan)
+        process.onReload = { configuration in
+            try prober.follow(configuration.readProbes().plan(warning: logger))
+            probed.note(prober.plan)
+            sharedNames?.exchangeSoon()
         }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: prober.source, endingLast: prober)

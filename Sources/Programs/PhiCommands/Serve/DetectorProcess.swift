@@ -22,6 +22,8 @@ struct DetectorProcess {
     /// Reads and applies the files that the detector does not use itself. If it throws, the reload is refused.
     var onReload: @Sendable (ServiceConfiguration) throws -> Void = { _ in }
     let probed = ProbedTargets()
+    /// The configuration as the live page shows it.
+    var yaml: @Sendable (EffectiveConfiguration) -> [String] = { $0.yaml }
     private let files: FilesOfStart
     private let read: @Sendable () throws -> EffectiveConfiguration
     private let effective: EffectiveConfiguration
@@ -70,14 +72,14 @@ struct DetectorProcess {
         service.cluster?.state(effective, access)
         let reloads = ReloadOnHangUp(
             hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger
-        ) { [onReload, access, start = configuration] in
+        ) { [onReload, yaml, access, start = configuration] in
             try onReload($0.configuration)
             service.reload($0)
             var reloaded = start
             reloaded.externalURL = $0.configuration.externalURL
             reloaded.leaveURL(ofHTTPAt: http?.address)
             service.cluster?.state($1, access)
-            http?.show(yaml: $1.yaml, pending: $0.refused)
+            http?.show(yaml: yaml($1), pending: $0.refused)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
         let member = try service.cluster.map { try ClusterService($0, configuration, access: access, logger: logger) }
@@ -110,7 +112,7 @@ struct DetectorProcess {
         guard let address = configuration.http else { return (nil, .off) }
         do {
             let server = try await HTTPServer(at: address, access: access)
-            server.show(yaml: effective.yaml)
+            server.show(yaml: yaml(effective))
             return (server, .bound(address: server.address.description))
         } catch {
             if effective.isHTTPRequired { throw error }
@@ -203,6 +205,7 @@ private struct ReloadOnHangUp: Service {
             access.reload()
             do {
                 let effective = try read()
+                try effective.configuration.checkReload(from: current)
                 for warning in effective.warnings where !current.notifyWarnings.contains(warning) {
                     logger.warning("\(warning)")
                 }

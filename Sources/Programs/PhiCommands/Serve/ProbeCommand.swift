@@ -46,7 +46,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     func run() async throws {
         let file = try InvalidConfiguration.reported(targets.read)
-        let warnings = file.warnings + [targets.warning].compactMap(\.self)
+        let warnings = file.warnings + file.plan.sentencesAboutNames + [targets.warning].compactMap(\.self)
         if check {
             for warning in warnings { Console.note("phi: \(warning)") }
             for line in file.plan.table { Console.print(line) }
@@ -59,7 +59,8 @@ struct ProbeCommand: AsyncParsableCommand {
         for warning in warnings { logger.warning("\(warning)") }
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let prober = try Prober(configuration, logger: logger)
-        let reloads = ProbeReloads(hangUps: hangUps, targets: targets, prober: prober, logger: logger)
+        let reloads = ProbeReloads(
+            hangUps: hangUps, targets: targets, firstPlan: file.plan, prober: prober, logger: logger)
         try configuration.connect.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })
         let ready: Logger.Metadata = [
             "targets": "\(configuration.plan.targets.count)", "names": "\(configuration.plan.discoveries.count)",
@@ -77,17 +78,24 @@ struct ProbeCommand: AsyncParsableCommand {
 private struct ProbeReloads: Service {
     let hangUps: UnixSignalsSequence
     let targets: ProbeTargetOptions
+    let firstPlan: ProbePlan
     let prober: Prober
     let logger: Logger
 
     func run() async throws {
+        var history = NameHistory()
+        _ = history.name(firstPlan)
         for await _ in hangUps.cancelOnGracefulShutdown() {
             guard targets.manifest != "-" else {
                 logger.warning("probes not reloaded: standard input cannot be read again")
                 continue
             }
             do {
-                try prober.change(to: targets.read().plan(warning: logger))
+                var extended = history
+                let plan = try extended.name(targets.read().plan(warning: logger))
+                try prober.change(to: plan)
+                history = extended
+                for sentence in plan.sentencesAboutNames { logger.warning("\(sentence)") }
                 ServiceManager.reportReload(isAccepted: true)
             } catch {
                 for line in (error as? InvalidConfiguration)?.lines ?? ["\(error)"] { logger.error("\(line)") }

@@ -19,6 +19,7 @@ struct ProbeRecords: Sendable {
     private var records: [NodeIdentity: Record] = [:]
     /// The unstable nodes, and when to say so again. After a restart, a node can be here before its prober is heard.
     private var unstable: [NodeIdentity: Instant] = [:]
+    var remarked = RemarkedTargets()
 
     /// A notice of an unstable node holds for at least so many periods.
     private static let periodsOfInstability = 5
@@ -31,6 +32,7 @@ struct ProbeRecords: Sendable {
         if records.count >= 2 * nodeCount + FailureReasons.maxUnknown {
             records = records.filter { isKnown($0.key) }
             unstable = unstable.filter { isKnown($0.key) }
+            remarked.keep(where: isKnown)
         }
         records[reason.node, default: Record(target: target)].target = target
         records[reason.node]?.tally = reason.tally

@@ -17,7 +17,9 @@ extension WatchedFleet {
     mutating func note(probe reason: FailureReason, at now: Instant) {
         guard reason.target != nil else { return }
         probes.note(reason, nodeCount: recorded.detector.nodeCount) { recorded.detector.knows(NodeKey(of: $0)) }
-        guard let status = detector.status(of: NodeKey(of: reason.node), at: now) else { return }
+        let status = detector.status(of: NodeKey(of: reason.node), at: now)
+        probes.remarked.note(reason.remarks, of: reason.node, period: .nanoseconds(status?.expected ?? 0), at: now)
+        guard let status else { return }
         report(probes.dequeueFailureNotice(after: reason, status), of: reason.node)
         report(probes.dequeueStabilityNotice(of: reason.node, status, at: now), of: reason.node)
     }

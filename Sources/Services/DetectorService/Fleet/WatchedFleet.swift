@@ -217,6 +217,7 @@ struct WatchedFleet: ~Copyable {
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
         var texts = failures.texts(for: events)
         addFailuresOfJobs(in: events, to: &texts, at: now)
+        probes.remarked.remove(nodesGoneIn: events)
         let targets = noteSuspicions(in: events, quoting: texts)
         var batch = DetectorEvents(
             events: events, labels: labels.of(events), failures: texts, targets: targets, wallOffset: wallOffset,

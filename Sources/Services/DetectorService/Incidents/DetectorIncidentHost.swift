@@ -26,6 +26,7 @@ struct DetectorIncidentHost: IncidentHost {
         return [
             .blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil),
             .blindness(.lostState, loss), .blindness(.movedJobs, movedJobs),
+            .blindness(.dns, links.downNodes.probeWarnings.withLock { $0.dnsOutage }),
         ] + checkAccess(at: now) + checkRuns()
     }
 

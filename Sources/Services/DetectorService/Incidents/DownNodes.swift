@@ -14,6 +14,10 @@ final class DownNodes: Sendable {
     let advice = Mutex<[String]>([])
     /// The warning about the targets of probers that have stopped.
     let unprobed = Mutex<String?>(nil)
+    /// From the detector loop: what probers have remarked about their targets.
+    let probeWarnings = Mutex(ProbeWarnings())
+    /// The warning about the receivers that an empty configuration file has removed at the start.
+    let goneReceivers = Mutex<String?>(nil)
     /// From the detector's start: the warning about the jobs that it has left to other shards, and when that warning ends.
     let movedJobs = Mutex<(summary: String, until: Instant)?>(nil)
     /// When the other nodes would be called down.

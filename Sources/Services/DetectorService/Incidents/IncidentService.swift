@@ -14,6 +14,7 @@ struct IncidentService: Sendable {
     let link: IncidentLink
     private let origin: AlertOrigin
     private let cluster: ClusterLink?
+    private let downNodes: DownNodes
     private let stopLoop: WakeUp
     private let threads: [SocketThread]
 
@@ -36,6 +37,14 @@ struct IncidentService: Sendable {
             canJudge: { [clocks = links.clocks] in report.canJudge(in: cluster?.standing, at: clocks.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         cluster?.receivers.withLock { $0 = notifier.receivers }
+        if configuration.provenance.isFileEmpty, notifier.goneReceivers > 0 {
+            let gone = counted(notifier.goneReceivers, "receiver")
+            let warning =
+                "the configuration file is empty, and the receivers that the detector had are gone (\(gone)): "
+                + "restore the file, and reload the detector"
+            logger.warning("\(warning)")
+            links.downNodes.goneReceivers.withLock { $0 = warning }
+        }
         let restored = AvailabilityLoop.Restored(pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
@@ -67,6 +76,7 @@ struct IncidentService: Sendable {
         self.origin = origin
         self.cluster = cluster
         self.threads = threads
+        downNodes = links.downNodes
         stopLoop = stop
         notifier.setOrigin(origin.present)
     }
@@ -75,6 +85,7 @@ struct IncidentService: Sendable {
         origin.configuration.withLock { $0 = configuration }
         link.notifier.setOrigin(origin.present)
         link.notifier.reload(configuration.notify)
+        if !configuration.provenance.isFileEmpty { downNodes.goneReceivers.withLock { $0 = nil } }
         if let cluster {
             cluster.reports.put(.settings(configuration.incidents))
         } else {

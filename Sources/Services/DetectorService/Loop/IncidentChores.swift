@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 
-/// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs.
+/// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs
+/// and the remarks of probers.
 struct IncidentChores {
     private var alertRevision = 0
     private var next = Instant(nanoseconds: .min)
@@ -23,6 +24,9 @@ struct IncidentChores {
         let replaced = links.downNodes.replaced.withLock { $0 }
         next = now + Self.interval + .milliseconds(replaced.count)
         for node in replaced { fleet.forget(replaced: node, at: now) }
+        if let warnings = fleet.probes.remarked.dequeueWarnings(at: now) {
+            links.downNodes.probeWarnings.withLock { $0 = warnings }
+        }
 
         let downtimes = fleet.detector.inspector.downtimesOfJobs
         if exchange(&downtimesOfJobs, with: downtimes) != downtimes { quietOffset = nil }

@@ -5,7 +5,7 @@ import PhiProbes
 /// What a prober does, as people write it: a list of targets, a manifest of Kubernetes, or URLs.
 package struct ProbeFile: Hashable, Sendable {
     package var plan = ProbePlan()
-    /// What is skipped or renamed, one sentence each.
+    /// What is skipped or cannot work, one sentence each.
     package private(set) var warnings: [String] = []
 
     /// Maximum size of a file in bytes.
@@ -48,24 +48,24 @@ package struct ProbeFile: Hashable, Sendable {
 
     package init(ofURLs targets: [ProbeTarget]) { add(urls: targets) }
 
-    /// Gives each target of a URL its own name: the path tells those with one host and port apart.
+    /// Adds URLs without stated names. They get the names that a prober without a history gives them.
     mutating func add(urls targets: [ProbeTarget]) {
-        var names = TargetNames()
-        for named in plan.targets { names.reserve(named.identity.name, in: named.identity.group) }
         var known: Set<ProbeTarget> = []
         for var target in targets {
-            let (wanted, summary) = (target.identity, target.description(of: target.probe.check))
             guard known.insert(target).inserted else {
-                warnings.append("\(summary) is given twice, and is probed once")
+                warnings.append("\(target.description(of: target.probe.check)) is given twice, and is probed once")
                 continue
             }
-            let detail = target.probe.check.distinction
-            let name = names.claim([wanted.name, "\(wanted.name).\(detail)"], in: wanted.group)
-            if name != wanted.name, let identity = try? NodeIdentity(group: wanted.group, name: name) {
-                target.identity = identity
-                warnings.append("\(summary) is called \(identity), because another target is called \(wanted)")
-            }
+            target.defaultName = target.identity.name
             plan.targets.append(target)
+        }
+        var history = NameHistory()
+        plan = history.name(plan)
+        warnings += plan.targets.compactMap { target in
+            guard let host = target.host(of: target.probe.check), let advice = Punycode.advice(on: host) else {
+                return nil
+            }
+            return "DNS cannot know the host \(host.escapingControls): \(advice)"
         }
     }
 
@@ -93,20 +93,5 @@ package struct ProbeFile: Hashable, Sendable {
             let advice = isTemplate ? "; if this is a template, render it first, as with 'helm template'" : ""
             throw InvalidConfiguration([.init(error.problem.location, error.problem.sentence + advice)])
         }
-    }
-}
-
-extension Probe.Check {
-    /// Tells checks of one host and port apart, as a part of a name. It omits the query, which may hold a password.
-    fileprivate var distinction: String {
-        let (kind, detail) =
-            switch self {
-            case .http(let check): (check.isSecure ? "https" : "http", check.path.prefix { $0 != "?" && $0 != "#" })
-            case .tcp: ("tcp", "")
-            case .grpc(let check): ("grpc", check.service[...])
-            case .exec: ("exec", "")
-            }
-        let words = detail.split { !$0.isLetter && !$0.isNumber && $0 != "-" && $0 != "_" }
-        return words.isEmpty ? kind : words.joined(separator: ".")
     }
 }

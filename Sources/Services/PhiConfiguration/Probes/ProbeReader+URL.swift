@@ -6,7 +6,7 @@ import PhiProbes
 
 extension ProbeReader {
     private static let keysOfAnyURL = ["url", "node", "group", "labels", "every", "timeout", "failure_threshold"]
-    private static let keysOfHTTP = ["expect", "headers", "verify", "ca_file"]
+    private static let keysOfHTTP = ["expect", "status", "follow_redirects", "headers", "verify", "ca_file"]
     private static let keysOfTCP = ["expect", "send"]
     static let urlKeys = keysOfAnyURL + keysOfHTTP + ["send"]
 
@@ -65,6 +65,10 @@ extension ProbeReader {
         var check = plain
         check.verifies = flag(item["verify"], "\"verify\"") ?? true
         check.headers = headers(item["headers"])
+        check.statuses = statuses(item["status"])?.sorted()
+        if let follows = flag(item["follow_redirects"], "\"follow_redirects\"") {
+            check.redirects = follows ? .all : .withinSite(warns: false)
+        }
         check.expect = text(item["expect"], "\"expect\"") ?? ""
         if check.expect.utf8.count > Self.maxExpectedBytes {
             report(item.location, "'expect' may have \(Self.maxExpectedBytes) bytes")
@@ -83,6 +87,27 @@ extension ProbeReader {
                 "the ca_file \"\(path.escapingControls)\" must be a PEM file, not a directory or a device")
         }
         return check
+    }
+
+    /// A list, or a text with commas.
+    private mutating func statuses(_ value: RawValue?) -> Set<Int>? {
+        guard let value else { return nil }
+        let parts = value.string?.split(separator: ",").map {
+            RawValue(content: .text(String($0)), location: value.location)
+        }
+        let items = value.items ?? parts ?? [value]
+        if items.isEmpty { report(value.location, "\"status\" lists nothing: write, for example, [200, 401]") }
+        var statuses: Set<Int> = []
+        for item in items {
+            guard let status = item.string.flatMap({ Int($0.trimmedSetting) }), (200...599).contains(status) else {
+                report(
+                    item.location,
+                    "\"status\" must be a list of numbers from 200 to 599, such as [200, 401], found \(item.kind)")
+                continue
+            }
+            statuses.insert(status)
+        }
+        return statuses
     }
 
     private mutating func headers(_ value: RawValue?) -> [HTTPCheck.Header] {

@@ -80,6 +80,10 @@ extension ProbeTarget {
         if !check.verifies { settings.append(("verify", "false")) }
         if let file = check.caFile { settings.append(("ca_file", file)) }
         if !check.expect.isEmpty { settings.append(("expect", check.expect)) }
+        if let statuses = check.statuses {
+            settings.append(("status", statuses.map { "\($0)" }.joined(separator: ", ")))
+        }
+        if let follows = check.redirects.notation { settings.append(("follow_redirects", follows)) }
         return settings
     }
 }

@@ -21,6 +21,8 @@ struct ConfigurationBuilder {
     /// Notations in the file that are valid, but probably mean something else to their author.
     var notationWarnings: [String] = []
     var secretsMayBeHidden = false
+    /// Whether the last file had no key.
+    var hasReadEmptyFile = false
     /// The receivers to which the present source adds its own, instead of replacing them.
     var earlierReceivers: [Receiver] = []
     /// Where each value was set, by its path, such as `limits.nodes`. A value whose path is missing has its default.

@@ -44,12 +44,15 @@ package struct ConfigurationSources: Sendable {
             key.codec.parse(&builder, RawValue(content: .text(text), location: .variable(name)), key.path)
         }
         if let file { builder.parse(file.contents, named: file.name) }
+        // A file of --notify is read in the same way, and must not change this.
+        let isFileEmpty = builder.hasReadEmptyFile
         let warnings = builder.parse(environment: environment) + builder.notationWarnings
         for argument in notify { builder.parse(argument) }
         for option in options { builder.parse(option.written) }
         builder.finish(lateness: lateness)
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         builder.configuration.provenance.file = file.flatMap { LoadedFile(path: $0.name, contents: $0.contents) }
+        builder.configuration.provenance.isFileEmpty = isFileEmpty
         return EffectiveConfiguration(
             builder,
             warnings: warnings + builder.formerNameWarnings + builder.configuration.timeoutWarnings
@@ -73,6 +76,7 @@ extension ConfigurationBuilder {
         }
         do throws(UnreadableYAML) {
             let document = try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
+            hasReadEmptyFile = document.isNothing || document.entries?.isEmpty == true
             parse(document)
             let notations = document.foreignNotations().prefix(20)
             notationWarnings = notations.map(\.description)

@@ -24,7 +24,7 @@ package enum Backup {
     /// tells the folder of a backup from a new one that a detector has made in its place. Only the subfolder `cluster` has the last two.
     private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
         "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text, "cluster-alerts": .twoCopies, "id": .text,
-        "since": .text, "position": .text,
+        "target-names": .twoCopies, "since": .text, "position": .text,
     ]
     /// In bytes.
     private static let rowSize = 4 << 20

@@ -148,7 +148,7 @@ final class ProbeWorld {
             case .explain(_, let reason):
                 lastReason = reason.repetition?.frame ?? lastReason
                 deliver(sideFrame: reason.frame)
-            case .follow, .followNoLonger, .remove, .log: break
+            case .follow, .followNoLonger, .refresh, .remove, .log: break
             }
         }
     }

@@ -1,5 +1,5 @@
 /// Gives out names of nodes, each once in its group.
-struct TargetNames {
+package struct TargetNames {
     private struct Name: Hashable {
         var group: String
         var name: String
@@ -8,11 +8,13 @@ struct TargetNames {
     /// The last number that was appended to a name.
     private var numbers: [Name: Int] = [:]
 
+    package init() {}
+
     mutating func reserve(_ name: String, in group: String) { taken.insert(Name(group: group, name: name)) }
 
     /// Claims the first candidate that is free, or else the last one with a number. A long name is cut.
     /// - Parameter suffix: Ends the name in any case.
-    mutating func claim(_ candidates: [String], suffix: String = "", in group: String) -> String {
+    package mutating func claim(_ candidates: [String], suffix: String = "", in group: String) -> String {
         var name = Name(group: group, name: "")
         for candidate in candidates {
             name.name = Self.fitting(candidate, suffix: suffix)
@@ -29,7 +31,7 @@ struct TargetNames {
     }
 
     /// The text and the suffix within the 64 bytes of a name.
-    static func fitting(_ text: String, suffix: String = "") -> String {
+    package static func fitting(_ text: String, suffix: String = "") -> String {
         var room = 64 - suffix.utf8.count
         let start = text.unicodeScalars.prefix { scalar in
             room -= UTF8.width(scalar)

@@ -1,0 +1,86 @@
+"""Probes by name. Each test has its own network, its own name servers, and its own /etc/resolv.conf."""
+import contextlib
+import socket
+import struct
+import threading
+
+import pytest
+from harness import until
+from programs import need
+from sites import ProbingDetector, Site
+
+pytestmark = pytest.mark.usefixtures("own_network")
+SERVER_FAILURE, NO_SUCH_NAME = 2, 3
+
+
+def start_name_server(run, address, zone):
+    """`zone` maps a name to its address and the seconds for which that is valid, or to an error."""
+    link = run.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+    link.bind((address, 53))
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                query, client = link.recvfrom(512)
+                link.sendto(reply(query, zone), client)
+
+    threading.Thread(target=serve, daemon=True).start()
+
+
+def reply(query, zone):
+    end, labels = 12, []
+    while query[end]:
+        labels.append(query[end + 1:end + 1 + query[end]].decode())
+        end += query[end] + 1
+    found = zone.get(".".join(labels), NO_SUCH_NAME)
+    error = found if isinstance(found, int) else 0
+    has_record = not error and query[end + 1:end + 3] == b"\0\1"
+    record = struct.pack(">HHHIH", 0xC00C, 1, 1, found[1], 4) + socket.inet_aton(found[0]) if has_record else b""
+    return query[:2] + struct.pack(">5H", 0x8180 | error, 1, has_record, 0, 0) + query[12:end + 5] + record
+
+
+def start_detector(run, urls, hosts=""):
+    (run.folder / "resolv.conf").write_text("nameserver 127.0.0.2\n")
+    (run.folder / "hosts").write_text(hosts)
+    script = 'mount --bind resolv.conf /etc/resolv.conf && mount --bind hosts /etc/hosts && exec "$@"'
+    targets = [{"node": node, "url": url, "every": "200ms"} for node, url in urls.items()]
+    return ProbingDetector(run, targets, launcher=[need("unshare"), "--mount", "sh", "-c", script, "sh", run.phi])
+
+
+def await_error(detector, node, text):
+    until(text, lambda: text in (detector.explain(f"probes/{node}").get("failure") or ""), detector.program)
+
+
+def test_a_site_is_followed_to_www_and_to_another_name_server(run):
+    def page(request):
+        return 200 if "visit=1" in request.headers.get("Cookie", "") else 403, [], b""
+
+    Site(run, lambda _: (301, [("Location", "http://www.shop.test/"), ("Set-Cookie", "visit=1; Domain=shop.test")], b""), "127.0.0.10", port=80)
+    Site(run, page, "127.0.0.11", port=80)
+    Site(run, lambda _: (503, [], b""), "127.0.0.12", port=80)
+    start_name_server(run, "127.0.0.2", {"shop.test": ("127.0.0.10", 86400), "www.shop.test": ("127.0.0.11", 86400)})
+    start_name_server(run, "127.0.0.3", {"shop.test": ("127.0.0.10", 86400), "www.shop.test": ("127.0.0.12", 86400)})
+    detector = start_detector(run, {"shop": "http://shop.test/", "books": "http://bücher.test/"})
+    until("the verdicts", lambda: detector.verdicts(2) == {"shop": True, "books": False}, detector.program)
+    await_error(detector, "books", "write it in ASCII, as xn--bcher-kva.test")
+    (run.folder / "resolv.conf").write_text("nameserver 127.0.0.3\n")
+    await_error(detector, "shop", "status 503; the last redirect led to www.shop.test")
+
+
+def test_a_failure_of_all_names_is_one_warning(run):
+    Site(run, lambda _: (200, [], b""), port=80)
+    zone = {"shop.test": ("127.0.0.1", 1), "blog.test": ("127.0.0.1", 86400)}
+    start_name_server(run, "127.0.0.2", zone)
+    detector = start_detector(run, {name: f"http://{name}.test/" for name in ("shop", "blog", "local")}, hosts="127.0.0.1 local.test\n")
+    until("trust", lambda: all(detector.verdicts(3).values()), detector.program)
+    working = dict(zone)
+    zone.update(dict.fromkeys(zone, SERVER_FAILURE))
+
+    def messages():
+        return [alert for alert in detector.alerts() if alert["subject"] == "dns"]
+
+    assert "DNS resolves no name" in until("the warning", messages, detector.program)[0]["summary"]
+    zone.update(working)
+    until("its end", lambda: messages()[-1].get("ended"), detector.program)
+    assert len({alert["id"] for alert in messages()}) == 1
+    assert "probe fails" not in detector.program.log()

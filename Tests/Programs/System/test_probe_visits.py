@@ -1,0 +1,167 @@
+"""A URL is judged as a visitor would find it."""
+import gzip
+import random
+import subprocess
+import threading
+import zlib
+
+import pytest
+from harness import free_port, until
+from programs import need
+from sites import ProbingDetector, Site, certificate
+
+TEXT = "Willkommen zurück"
+ENCODERS = {None: lambda body: body, "gzip": gzip.compress, "deflate": zlib.compress}
+
+
+class Journey:
+    """The answers that a visitor gets on the way from a URL to a page, on servers that are chosen at random."""
+
+    def __init__(self, number, servers, chance):
+        self.number = number
+        self.stops = [chance.choice(servers) for _ in range(chance.choice([1, 2, 2, 2, 3, 3, 4, 10, 11]))]
+        self.redirects = [chance.choice([300, 301, 302, 303, 307, 308]) for _ in self.stops]
+        self.is_relative = chance.random() < 0.5
+        self.dead_end = chance.choice([None] * 12 + [f"http://127.0.0.2:{free_port()}/", "gopher://127.0.0.1/", "http://[/"])
+        self.cookie = chance.choice([None] * 4 + ["", "; Path=/", "; Path=/; HttpOnly"] * 2 + ["; Path=/other", "; Secure", "; Max-Age=0"])
+        self.login = chance.choice([""] * 4 + ["me:sesame@"])
+        # Unlike Phi, curl withholds a password on the way up to HTTPS, and after a detour. The next test covers these ways.
+        first, last = self.stops[0], self.stops[-1]
+        is_upgrade = first.url.startswith("http:") and last.url.startswith("https:")
+        is_detour = last is first and any(stop is not first for stop in self.stops)
+        self.needs_login = bool(self.login) and not is_upgrade and not is_detour
+        self.status = chance.choice([200] * 12 + [204, 401, 404, 503])
+        self.encoding = chance.choice(list(ENCODERS))
+        self.always_encodes = chance.random() < 0.5
+        self.body = b"x" * chance.choice([0, 20_000, 300_000]) + chance.choice([TEXT.encode()] * 5 + [TEXT.encode("latin-1"), b""])
+        self.expect = chance.choice(["", TEXT])
+        self.statuses = chance.choice([None, None, [200], [200, 401]])
+        self.url = self.stops[0].url.replace("//", f"//{self.login}") + f"/{number}/0"
+
+    def answer(self, request):
+        step = int(request.path.split("?")[0].split("/")[2])
+        if step + 1 < len(self.stops):
+            stays = self.is_relative and self.stops[step + 1] is self.stops[step]
+            location = f"{step + 1}?a=b c" if stays else f"{self.stops[step + 1].url}/{self.number}/{step + 1}#top"
+            cookies = [("Set-Cookie", f"visit=1{self.cookie}")] if step == 0 and self.cookie is not None else []
+            return self.redirects[step], [("location", self.dead_end or location), *cookies], TEXT.encode()
+        if step > 0 and self.cookie is not None and "visit=1" not in request.headers.get("Cookie", ""):
+            return 403, [], b""
+        if self.needs_login and "Authorization" not in request.headers:
+            return 403, [], b""
+        if self.status == 204:
+            return 204, [], b""
+        is_encoded = self.encoding and (self.always_encodes or self.encoding in request.headers.get("Accept-Encoding", ""))
+        if is_encoded:
+            return self.status, [("Content-Encoding", self.encoding)], ENCODERS[self.encoding](self.body)
+        return self.status, [], self.body
+
+    def target(self):
+        settings = {"expect": self.expect, "status": self.statuses, "follow_redirects": True, "ca_file": "site.crt"}
+        return {"node": str(self.number), "url": self.url, "every": "5s", "timeout": "1m", "failure_threshold": 1} | settings
+
+    def works_for_curl(self, run):
+        options = ["--location", "--max-redirs", "9", "--cookie", "", "--compressed", "--proto-redir", "=http,https", "--noproxy", "*"]
+        options += ["--user", self.login[:-1]] if self.login else []
+        line = [need("curl"), "--disable", "--silent", *options, "--cacert", certificate(run), "--write-out", "%{http_code}"]
+        done = subprocess.run([*line, self.url.replace(self.login, "", 1)], capture_output=True, check=False)
+        body, status = done.stdout[:-3], int(done.stdout[-3:])
+        return done.returncode == 0 and status in (self.statuses or range(200, 400)) and self.expect.encode() in body
+
+
+@pytest.mark.parametrize("seed", [1])
+def test_the_verdict_equals_that_of_curl(run, seed):
+    def answer(request):
+        return journeys[int(request.path.split("/")[1])].answer(request)
+
+    places = [("127.0.0.1", False), ("127.0.0.1", False), ("127.0.0.1", True), ("127.0.0.2", False), ("127.0.0.2", True)]
+    servers = [Site(run, answer, *place) for place in places]
+    chance = random.Random(seed)
+    journeys = [Journey(number, servers, chance) for number in range(100)]
+    expected = {str(journey.number): journey.works_for_curl(run) for journey in journeys}
+    assert 20 < sum(expected.values()) < 80
+    detector = ProbingDetector(run, [journey.target() for journey in journeys])
+
+    def results():
+        states = {node["node"]: node["state"] for node in detector.status()["nodes"] if node["state"] != "new"}
+        return len(states) == len(journeys) and {name: state != "suspected" for name, state in states.items()}
+
+    found = until("a result for each target", results, detector.program)
+    assert [vars(journeys[int(name)]) | {"body": ""} for name in expected if found[name] != expected[name]] == []
+
+
+def test_secrets_go_only_to_the_own_server_and_up_to_https(run):
+    secrets = {}
+
+    def answer(request):
+        _, way, step = request.path.split("/")
+        stops = tuple(way.split("-"))
+        following = int(step) + 1
+        if following < len(stops):
+            return 302, [("Location", f"{servers[stops[following]].url}/{way}/{following}"), ("Set-Cookie", "visit=1; Path=/")], b""
+        headers = request.headers
+        secrets[stops] = ["Authorization" in headers, "X-Key" in headers, "key=1" in headers.get("Cookie", "")]
+        return 200, [], b""
+
+    servers = {"http": Site(run, answer), "http2": Site(run, answer), "https": Site(run, answer, is_secure=True),
+               "https2": Site(run, answer, is_secure=True), "other": Site(run, answer, "127.0.0.2", is_secure=True)}
+    ways = [(source, destination) for source in ("http", "https") for destination in servers]
+    ways += [("https", "http", "https"), ("http", "other", "other")]
+    settings = {"headers": {"X-Key": "1", "Cookie": "key=1"}, "follow_redirects": True, "ca_file": "site.crt"}
+    targets = [{"url": f"{servers[way[0]].url.replace('//', '//me:sesame@')}/{'-'.join(way)}/0"} | settings for way in ways]
+    detector = ProbingDetector(run, targets)
+    until("all probes", lambda: len(secrets) == len(ways), detector.program)
+    allowed = [("http", "http"), ("http", "https"), ("http", "https2"), ("https", "https"), ("https", "http", "https")]
+    assert secrets == {way: [way in allowed] * 3 for way in ways}
+
+
+def test_a_probe_of_kubernetes_keeps_the_rule_of_kubelet(run):
+    seen = []
+    end = Site(run, lambda request: seen.append(request.headers) or (200, [], b""))
+    first = Site(run, lambda _: (302, [("Location", end.url), ("Set-Cookie", "visit=1")], b""))
+    probe = {"httpGet": {"port": first.port, "httpHeaders": [{"name": "X-Key", "value": "1"}]}, "timeoutSeconds": 60}
+    detector = ProbingDetector(run, [{"livenessProbe": probe}])
+    headers = until("the probe", lambda: seen, detector.program)[0]
+    assert [name in headers for name in ("X-Key", "Cookie", "Accept-Encoding")] == [True, False, False]
+
+
+def test_an_answer_without_an_end_is_decided_and_no_cookie_outlasts_its_probe(run):
+    ended = threading.Event()
+    run.callback(ended.set)
+    cookies = []
+
+    def stream():
+        yield TEXT.encode()
+        ended.wait()
+
+    def answer(request):
+        cookies.append(request.headers.get("Cookie"))
+        return int(request.path[1:]), [("Set-Cookie", "visit=1")], stream()
+
+    site = Site(run, answer)
+    paths = {"text": ("200", TEXT), "status": ("200", ""), "error": ("503", TEXT)}
+    detector = ProbingDetector(run, [{"node": node, "url": f"{site.url}/{path}", "expect": text, "every": "200ms", "timeout": "1h"}
+                                     for node, (path, text) in paths.items()])
+    until("the verdicts", lambda: detector.verdicts(3) == {"text": True, "status": True, "error": False}, detector.program)
+    assert set(cookies) == {None}
+
+
+@pytest.mark.parametrize("is_separate", [False, True])
+def test_status_warns_of_a_redirect_that_is_not_followed(run, is_separate):
+    site = Site(run, lambda _: (302, [("Location", "http://127.0.0.2:1/login")], b""))
+    targets = [{"node": "plain", "url": site.url, "every": "200ms"}, {"node": "quiet", "url": site.url, "every": "200ms", "follow_redirects": False}]
+    detector = ProbingDetector(run, [] if is_separate else targets)
+    if is_separate:
+        (run.folder / "probes.yaml").write_text(str(targets))
+        prober = run.start(run.phi, "probe", "--file=probes.yaml", f"--to={detector.at['heartbeats']}")
+    until("trust", lambda: detector.verdicts(2) == {"plain": True, "quiet": True}, detector.program)
+    warning = until("the warning", detector.warnings, detector.program)
+    assert "probes/plain is not really probed" in warning
+    assert "127.0.0.2" in warning
+    assert "quiet" not in warning
+    if is_separate:
+        assert prober.stop() == 0
+    else:
+        detector.write(targets[1:])
+        assert detector.reload()
+    until("the end of the warning", lambda: "not really probed" not in detector.warnings(), detector.program)
