@@ -47,10 +47,10 @@ package struct HTTPRedirect: Hashable, Sendable {
     package var url: HTTPLocation.URL
     /// The number of the probe's redirects, including this one.
     package var count: Int
-    /// All cookies that the probe has received, in the format of libcurl.
-    package var cookies: [String]
+    /// All cookies that the probe has received, as C strings in the format of libcurl. They need not be UTF-8.
+    package var cookies: [[CChar]]
 
-    package init(to url: HTTPLocation.URL, count: Int, cookies: [String]) {
+    package init(to url: HTTPLocation.URL, count: Int, cookies: [[CChar]]) {
         self.url = url
         self.count = count
         self.cookies = cookies

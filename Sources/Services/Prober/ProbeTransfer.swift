@@ -139,13 +139,13 @@ final class ProbeTransfer {
         }
     }
 
-    private var cookies: [String] {
+    private var cookies: [[CChar]] {
         let list = phi_curl_cookies(easy)
         defer { curl_slist_free_all(list) }
-        var cookies: [String] = []
+        var cookies: [[CChar]] = []
         var item = list
         while let present = item?.pointee {
-            cookies.append(String(cString: present.data))
+            cookies.append(Array(UnsafeBufferPointer(start: present.data, count: strlen(present.data) + 1)))
             item = present.next
         }
         return cookies

@@ -11,7 +11,10 @@ from programs import need
 from sites import ProbingDetector, Site, certificate
 
 TEXT = "Willkommen zurück"
-ENCODERS = {None: lambda body: body, "gzip": gzip.compress, "deflate": zlib.compress}
+ENCODERS = [(None, bytes), (None, bytes), ("gzip", gzip.compress), ("deflate", zlib.compress), ("identity", bytes),
+            ("deflate", lambda body: zlib.compress(body)[2:-4]), ("deflate, gzip", lambda body: gzip.compress(zlib.compress(body)))]
+# Phi reads a body only to find a text, so only then can it notice these.
+BROKEN_ENCODERS = [("gzip", lambda body: b"plain" + body), ("utf-8", bytes)]
 
 
 class Journey:
@@ -24,6 +27,9 @@ class Journey:
         self.is_relative = chance.random() < 0.5
         self.dead_end = chance.choice([None] * 12 + [f"http://127.0.0.2:{free_port()}/", "gopher://127.0.0.1/", "http://[/"])
         self.cookie = chance.choice([None] * 4 + ["", "; Path=/", "; Path=/; HttpOnly"] * 2 + ["; Path=/other", "; Secure", "; Max-Age=0"])
+        # The server sends these in Latin-1. With `renews_cookie`, each redirect replaces the cookie.
+        self.cookie_value = chance.choice(["1", "", '"a b"', "a=b", "Jürgen"])
+        self.renews_cookie = chance.random() < 0.3
         self.login = chance.choice([""] * 4 + ["me:sesame@"])
         # Unlike Phi, curl withholds a password on the way up to HTTPS, and after a detour. The next test covers these ways.
         first, last = self.stops[0], self.stops[-1]
@@ -31,10 +37,11 @@ class Journey:
         is_detour = last is first and any(stop is not first for stop in self.stops)
         self.needs_login = bool(self.login) and not is_upgrade and not is_detour
         self.status = chance.choice([200] * 12 + [204, 401, 404, 503])
-        self.encoding = chance.choice(list(ENCODERS))
+        self.expect = chance.choice(["", TEXT])
+        self.encoding, self.encode = chance.choice(ENCODERS + (BROKEN_ENCODERS if self.expect else []))
+        self.is_chunked = chance.random() < 0.3
         self.always_encodes = chance.random() < 0.5
         self.body = b"x" * chance.choice([0, 20_000, 300_000]) + chance.choice([TEXT.encode()] * 5 + [TEXT.encode("latin-1"), b""])
-        self.expect = chance.choice(["", TEXT])
         self.statuses = chance.choice([None, None, [200], [200, 401]])
         self.url = self.stops[0].url.replace("//", f"//{self.login}") + f"/{number}/0"
 
@@ -43,18 +50,29 @@ class Journey:
         if step + 1 < len(self.stops):
             stays = self.is_relative and self.stops[step + 1] is self.stops[step]
             location = f"{step + 1}?a=b c" if stays else f"{self.stops[step + 1].url}/{self.number}/{step + 1}#top"
-            cookies = [("Set-Cookie", f"visit=1{self.cookie}")] if step == 0 and self.cookie is not None else []
+            sets_cookie = self.cookie is not None and (step == 0 or self.renews_cookie)
+            cookies = [("Set-Cookie", self.cookie_after(step) + self.cookie)] if sets_cookie else []
             return self.redirects[step], [("location", self.dead_end or location), *cookies], TEXT.encode()
-        if step > 0 and self.cookie is not None and "visit=1" not in request.headers.get("Cookie", ""):
+        if step > 0 and self.cookie is not None and request.headers.get("Cookie") != self.cookie_after(step - 1):
             return 403, [], b""
         if self.needs_login and "Authorization" not in request.headers:
             return 403, [], b""
         if self.status == 204:
             return 204, [], b""
         is_encoded = self.encoding and (self.always_encodes or self.encoding in request.headers.get("Accept-Encoding", ""))
-        if is_encoded:
-            return self.status, [("Content-Encoding", self.encoding)], ENCODERS[self.encoding](self.body)
-        return self.status, [], self.body
+        headers = [("Content-Encoding", self.encoding)] if is_encoded else []
+        body = self.encode(self.body) if is_encoded else self.body
+        if self.is_chunked:
+            pieces = [body[:-5], body[-5:]]
+            chunks = [b"%x\r\n%s\r\n" % (len(piece), piece) for piece in pieces if piece]
+            return self.status, [*headers, ("Transfer-Encoding", "chunked")], [*chunks, b"0\r\n\r\n"]
+        return self.status, headers, body
+
+    def __str__(self):
+        return str(vars(self) | {"stops": [stop.url for stop in self.stops], "body": self.body[-20:]})
+
+    def cookie_after(self, step):
+        return f"visit={self.cookie_value}{step if self.renews_cookie else ''}"
 
     def target(self):
         settings = {"expect": self.expect, "status": self.statuses, "follow_redirects": True, "ca_file": "site.crt"}
@@ -87,7 +105,8 @@ def test_the_verdict_equals_that_of_curl(run, seed):
         return len(states) == len(journeys) and {name: state != "suspected" for name, state in states.items()}
 
     found = until("a result for each target", results, detector.program)
-    assert [vars(journeys[int(name)]) | {"body": ""} for name in expected if found[name] != expected[name]] == []
+    differing = [journeys[int(name)] for name in expected if found[name] != expected[name]]
+    assert not differing, "\n".join(f"works for curl: {expected[str(journey.number)]}, {journey}" for journey in differing)
 
 
 def test_secrets_go_only_to_the_own_server_and_up_to_https(run):
