@@ -71,7 +71,7 @@ struct AlertDuty: Sendable {
     func isOwn(_ incident: Incident) -> Bool {
         incident.isAboutOneDetector || own.contains(incident.id) || pagedAlone.contains(incident.id)
     }
-    func covers(_ incident: Incident) -> Bool { isCovered && incident.isAboutOneDetector }
+    func covers(_ incident: Incident) -> Bool { isCovered && incident.canBeCovered }
     func knownID(of id: String) -> String { aliases[id] ?? id }
 
     mutating func change(to role: SendingRole) {

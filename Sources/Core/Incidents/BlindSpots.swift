@@ -75,13 +75,17 @@ extension Incident {
         let common: [Blindness] = [
             .missingMember, .impairedMember, .missingEtcdMember, .undecided, .hold(group: group),
             .refusal(group: group ?? ""), .expiry(group: group ?? ""), .unknownRuns(group: group ?? ""),
-            .unclaimedLead(group: group ?? ""),
+            .unclaimedLead(group: group ?? ""), .dns,
         ]
         return kind == .blind && !isAbout(common)
     }
 
+    /// Whether sound detectors of a cluster can make up for it. Detectors usually share their name servers, so a failure of DNS is
+    /// common trouble, of which only the sender warns. But it may also hit a single detector.
+    package var canBeCovered: Bool { isAboutOneDetector || isAboutDNS }
+
     /// Whether the other detectors of a cluster must learn of it. They see for themselves that a detector has lost etcd.
-    package var impairsDetector: Bool { isAboutOneDetector && !isAbout([.alone, .cutOff]) }
+    package var impairsDetector: Bool { canBeCovered && !isAbout([.alone, .cutOff]) }
 
     private func isAbout(_ causes: [Blindness]) -> Bool {
         kind == .blind && causes.contains { $0.subject.name == subject }

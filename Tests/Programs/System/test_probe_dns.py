@@ -5,6 +5,7 @@ import struct
 import threading
 
 import pytest
+from etcd import Etcd
 from harness import until
 from programs import need
 from sites import ProbingDetector, Site
@@ -39,12 +40,12 @@ def reply(query, zone):
     return query[:2] + struct.pack(">5H", 0x8180 | error, 1, has_record, 0, 0) + query[12:end + 5] + record
 
 
-def start_detector(run, urls, hosts=""):
+def start_detector(run, urls, *options, hosts="", name="detector"):
     (run.folder / "resolv.conf").write_text("nameserver 127.0.0.2\n")
     (run.folder / "hosts").write_text(hosts)
     script = 'mount --bind resolv.conf /etc/resolv.conf && mount --bind hosts /etc/hosts && exec "$@"'
     targets = [{"node": node, "url": url, "every": "200ms"} for node, url in urls.items()]
-    return ProbingDetector(run, targets, launcher=[need("unshare"), "--mount", "sh", "-c", script, "sh", run.phi])
+    return ProbingDetector(run, targets, *options, name=name, launcher=[need("unshare"), "--mount", "sh", "-c", script, "sh", run.phi])
 
 
 def await_error(detector, node, text):
@@ -84,3 +85,25 @@ def test_a_failure_of_all_names_is_one_warning(run):
     until("its end", lambda: messages()[-1].get("ended"), detector.program)
     assert len({alert["id"] for alert in messages()}) == 1
     assert "probe fails" not in detector.program.log()
+
+
+def test_a_cluster_warns_once_if_all_detectors_lose_dns(run):
+    need("etcd")
+    Site(run, lambda _: (200, [], b""), port=80)
+    zone = {"shop.test": ("127.0.0.1", 1)}
+    start_name_server(run, "127.0.0.2", zone)
+    cluster = ["--cluster=shop", Etcd(run, 1).option]
+    detectors = [start_detector(run, {"shop": "http://shop.test/"}, *cluster, f"--name={name}", f"--state={name}", name=name) for name in "abc"]
+    for detector in detectors:
+        until("its first answer", lambda at=detector: at.explain("probes/shop").get("node", {}).get("state") == "trusted", detector.program)
+    zone["shop.test"] = SERVER_FAILURE
+
+    def messages():
+        return [alert for alert in detectors[0].alerts() if alert["subject"] == "dns"]
+
+    until("the warning", messages, detectors[0].program)
+    zone["shop.test"] = ("127.0.0.1", 1)
+    for detector in detectors:
+        until("the end of its incident", lambda at=detector: "No prober reports" in at.program.log(), detector.program)
+    until("the end of the warning", lambda: messages()[-1].get("ended"), detectors[0].program)
+    assert len({alert["id"] for alert in messages()}) == 1
