@@ -144,6 +144,7 @@ struct `URLs with one host and port` {
         ]
         let file = ProbeFile(ofURLs: try urls.map { try ProbeTarget(url: $0, group: "g") })
         #expect(file.plan.targets.map(\.identity.name) == ["h:1", "h:1.a.b", "h:1.tcp", "h:1.a.b.2"])
-        #expect(file.warnings.count == 4 && !file.warnings.joined().contains("secret"))
+        let sentences = file.warnings + file.plan.sentencesAboutNames
+        #expect(sentences.count == 4 && !sentences.joined().contains("secret"))
     }
 }
