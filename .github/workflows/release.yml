@@ -13,18 +13,23 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 150
     container:
       image: swift:6.3-bookworm
+      # As in ci.yml. The trial of the packages needs mounts too.
+      options: --privileged --init --shm-size=4g
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # tools/lint reads the commit of an earlier release
           persist-credentials: false
       - run: git config --system --add safe.directory '*' # the checkout belongs to a user outside the container
       # The wheel bundles this system's libraries, and Debian offers the sources only of their present versions.
-      - run: apt-get update -q && apt-get upgrade -qy && apt-get install -qy --no-install-recommends dpkg-dev python3
+      - run: apt-get update -q && apt-get upgrade -qy && apt-get install -qy --no-install-recommends dpkg-dev iproute2 procps python3
         env:
           DEBIAN_FRONTEND: noninteractive
+      # The tests resolve the Swift packages, and the release then links these versions.
+      - run: .ci/run
       - run: tools/draft build "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:

@@ -120,7 +120,9 @@ def build_with_program(pure: Path, program: Path, licences: str, toolchain: Path
     bundled = {f"{LIBRARIES}/{library}": file.read_bytes() for library, file in libraries.items()}
     tag = f"py3-none-{platform_tag(copy, *libraries.values())}"
 
-    of_debian = {library: file for library, file in libraries.items() if not file.is_relative_to(toolchain.resolve())}
+    # The toolchain may be /usr, which has Debian's libraries too.
+    of_swift = (toolchain / "lib/swift").resolve()
+    of_debian = {library: file for library, file in libraries.items() if not file.is_relative_to(of_swift)}
     texts = {"program.txt": licences.encode()} | {f"libraries/{path}": text for path, text in library_licences(of_debian).items()}
     data, information = f"{name}-{version}.data", f"{name}-{version}.dist-info"
     with zipfile.ZipFile(pure) as archive:

@@ -168,11 +168,15 @@ def image(run: Run) -> None:
     check_image(run, run.folder / "dist")
 
 
+parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+parser.add_argument("--dist")
+options, sys.argv[1:] = parser.parse_known_args()
 if not all(map(shutil.which, ["dpkg-shlibdeps", "systemd-analyze"])):
-    print("skipped: the packages need dpkg-dev and systemd; run tools/setup --all-tests")
+    NEED = "the packages need dpkg-dev and systemd; run tools/setup --all-tests"
+    # Given packages are about to be released, and must not pass untried.
+    if options.dist:
+        sys.exit(NEED)
+    print(f"skipped: {NEED}")
 else:
-    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
-    parser.add_argument("--dist")
-    options, sys.argv[1:] = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as scratch:
         Run(__doc__).main(contents, lintian, wheel, image)

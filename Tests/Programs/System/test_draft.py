@@ -4,11 +4,13 @@ GitHub's real program gh talks to a stand-in for GitHub's API, through a Unix so
 """
 import hashlib
 import http.server
+import io
 import json
 import os
 import shutil
 import socketserver
 import subprocess
+import tarfile
 import threading
 import urllib.parse
 
@@ -82,7 +84,16 @@ def github(tmp_path):
         server.shutdown()
 
 
-def build(folder, architecture, version="1.2.3", attempt=1, without=""):
+def archive_of(content, has_file):
+    stream, entry = io.BytesIO(), tarfile.TarInfo("library.dsc")
+    entry.size = len(content)
+    with tarfile.open(fileobj=stream, mode="w") as archive:
+        if has_file:
+            archive.addfile(entry, io.BytesIO(content))
+    return stream.getvalue()
+
+
+def build(folder, architecture, version="1.2.3", attempt=1, without="", has_sources=True):
     names = [f"phi_{version}_{architecture}.deb", f"phi_detector-{version}-py3-none-any.whl",
              f"phi_detector-{version}-{architecture}.whl", f"phi_detector-{version}-{architecture}-sources.tar"]
     dist = folder / architecture
@@ -90,7 +101,8 @@ def build(folder, architecture, version="1.2.3", attempt=1, without=""):
     lines = []
     for name in names:
         if not without or not name.endswith(without):
-            (dist / name).write_text(f"{name} from attempt {attempt} on {architecture}")
+            content = f"{name} from attempt {attempt} on {architecture}".encode()
+            (dist / name).write_bytes(archive_of(content, has_sources) if name.endswith(".tar") else content)
             lines.append(f"{hashlib.sha256((dist / name).read_bytes()).hexdigest()}  {name}\n")
     (dist / "SHA256SUMS").write_text("".join(lines))
     return dist
@@ -131,4 +143,10 @@ def test_a_wrong_build_makes_no_release(github, tmp_path, fault):
         (dist / "SHA256SUMS").unlink()
     done = attach(tmp_path, *[dist] * (2 if fault == "two builds" else 1), tag="v1.2.4" if fault == "begins with" else "v1.2.3")
     assert done.returncode == 1 and fault in done.stderr.replace(str(tmp_path), "")
+    assert github.release is None
+
+
+def test_an_empty_archive_of_sources_makes_no_release(github, tmp_path):
+    done = attach(tmp_path, build(tmp_path, "amd64", has_sources=False))
+    assert done.returncode == 1 and "lacks the sources" in done.stderr
     assert github.release is None
