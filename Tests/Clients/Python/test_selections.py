@@ -132,4 +132,4 @@ def test_a_replay_names_its_dead_and_shows_dropped_rows(bed):
     line = ["replay", "trace.csv", "--status-column=none"]
     assert [death["node"] for death in json.loads(bed.run(*line, "--json"))["deaths"]] == ["dead"]
     page = bed.run(*line, "--report=-")
-    assert "dead died" in page and page.rstrip().endswith("</html>") and not (bed.folder / "-").exists()
+    assert "still silent at the end: dead" in page and page.rstrip().endswith("</html>") and not (bed.folder / "-").exists()

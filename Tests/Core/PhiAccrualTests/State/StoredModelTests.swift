@@ -29,7 +29,7 @@ import Testing
 
     @Test func `has a layout version that begins with its name`() throws {
         let specs = try Self.specimens.map(DetectorSpec.init(parsing:))
-        #expect(Set(specs.map(\.persistedVersion)).count == 10)
+        #expect(Set(specs.map(\.persistedVersion)).count == 11)
         for spec in specs { #expect(spec.persistedVersion.hasPrefix(type(of: spec.parameters).detectorName + "/")) }
     }
 

@@ -95,6 +95,8 @@ def requests(stage: Stage) -> None:
         detector.see("explain", f"of {node}", node=node)
     for node in ("lab/resting", "hasty/down", "lab/up"):
         stage.see_command("explain", f"{node} {detector.asking}")
+    if stage.build.since("0.4.0"):
+        until("the incident of a node with labels", lambda: any(incident["labels"] for incident in detector.ask("incidents")["open"]))
     for command in ("status", "tune", "tune --node lab/up", "tune --what-if phi=3 --group lab"):
         stage.see_command(command, detector.asking)
     watch = stage.start(f"watch --json --start beginning {detector.watching}")
