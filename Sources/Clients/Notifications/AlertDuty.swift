@@ -16,6 +16,8 @@ package enum SendingRole: Hashable, Sendable {
 struct SharedAlerts: Codable, Sendable {
     var at: Timestamp
     var ledgers: SavedLedgers
+    /// The keys of the receivers whose last attempt has failed; nil if there are none.
+    var failing: [String]?
 }
 
 extension SavedLedgers {
@@ -122,20 +124,24 @@ struct AlertDuty: Sendable {
     }
 
     /// Takes over the alerts of the former sender.
+    /// - Parameter open: This detector's incidents, by id.
     /// - Returns: The changes that it has missed of incidents that are over, in order.
-    mutating func inherit(_ shared: SharedAlerts, open: Set<String>, at now: Instant, time: Timestamp)
+    mutating func inherit(_ shared: SharedAlerts, open: [String: OpenIncident], at now: Instant, time: Timestamp)
         -> [IncidentState]
     {
         includedUntil = shared.at
         let records = Array(shared.ledgers.receivers.values.joined())
         let continued = records.filter { $0.end == nil && $0.takenOverNodes == nil }.map(\.incident)
-        for incident in continued where !open.contains(incident.id) {
+        for incident in continued where open[incident.id] == nil {
             unclaimed[Alert.Topic(incident)] = (incident.id, now + IncidentTiming.changeDelay)
         }
         let known = Set(records.map { Alert.Topic($0.incident) })
         let since = max(shared.at.unixNanoseconds.addingSaturated(Self.tolerance), time.unixNanoseconds - Self.memory)
+        let openTopics = Set(open.values.map { Alert.Topic($0.state.incident) })
         return exchange(&ended, with: []).flatMap { each -> [IncidentState] in
             let topic = Alert.Topic(each.end.incident)
+            // An outage that has grown has a new incident with the same topic, and the inherited alert belongs to that one.
+            if each.end.incident.endReason == .merged, openTopics.contains(topic) { return [] }
             // The clock may have been corrected since.
             let end = time.unixNanoseconds.subtractingSaturated((now - each.at).nanoseconds)
             if continued.contains(where: { Alert.Topic($0) == topic && $0.began.unixNanoseconds < end }) {

@@ -146,7 +146,7 @@ package struct IncidentLoop: ~Copyable {
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { host.requestSnapshot() }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { host.requestEvents(since: lastEventTime) }
         case .missedEvents, .pastSuspicion, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers,
-            .alertPauses, .silentCarriers, .holdsOfCluster, .blindness:
+            .alertPauses, .silentCarriers, .holdsOfCluster, .blindness, .refusedNodes:
             break
         }
     }
@@ -211,7 +211,7 @@ package struct IncidentLoop: ~Copyable {
     private mutating func answerRequests() {
         let start = clock.now
         guard !requests.isEmpty, start >= nextAnswer else { return }
-        var answer = IncidentsAnswer(open: tracker.open, closed: tracker.recentlyClosed)
+        var answer = IncidentsAnswer(open: notifier.addingReceipts(to: tracker.open), closed: tracker.recentlyClosed)
         let dropped = tracker.droppedNodes(at: start, time: host.time(of: start))
         answer.dropped = dropped.isEmpty ? nil : dropped
         let json = Result { [answer] in try WireJSON.encode(answer) }

@@ -15,7 +15,7 @@ import PhiIncidents
 /// An alert stays until the receiver has acknowledged its end. It has one entry, however often it changes meanwhile.
 struct Ledger: Sendable {
     private let traits: Traits
-    private var selection: Selection
+    private(set) var selection: Selection
     private var every: Duration
     private var alerts: [Alert.ID: Alert] = [:]
     private var lastNumber = 0
@@ -40,8 +40,13 @@ struct Ledger: Sendable {
     ///
     /// - Parameter isAway: Whether the receiver takes nothing, so that an alert need not have been tried.
     func firingIncidents(isAway: Bool) -> [(id: String, hasFailed: Bool)] {
-        alerts.values.filter { $0.record.phase == .firing }.map { alert in
-            (alert.id.incident, alert.record.isPending && (isAway || alert.retries.failures > 0))
+        openRecords(isAway: isAway).filter { $0.record.phase == .firing }.map { ($0.record.incident.id, $0.hasFailed) }
+    }
+
+    /// The alerts that have not ended, and whether the receiver has failed to take each.
+    func openRecords(isAway: Bool) -> [(record: AlertRecord, hasFailed: Bool)] {
+        alerts.values.filter { $0.record.end == nil }.map { alert in
+            (alert.record, alert.record.isPending && (isAway || alert.retries.failures > 0))
         }
     }
 

@@ -43,7 +43,8 @@ extension Incident {
 
     /// In the words of Alertmanager and PagerDuty.
     var severity: String {
-        kind == .unstable || isAboutUnknownRuns || isAboutRedundancy || isAboutDNS ? "warning" : "critical"
+        kind == .unstable || isAboutExpiry || isAboutUnknownRuns || isAboutRedundancy || isAboutDNS
+            ? "warning" : "critical"
     }
 }
 

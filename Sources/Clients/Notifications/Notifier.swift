@@ -2,6 +2,7 @@ import Dispatch
 import PhiAccrual
 import PhiDurableFiles
 import PhiEventLoop
+import PhiHeartbeatProtocol
 import PhiIncidents
 import Synchronization
 
@@ -20,7 +21,13 @@ package final class Notifier: Sendable {
     }
     /// The number of receivers that the state folder knew at the start, and that were not configured any more.
     package let goneReceivers: Int
+    /// What the sender of its cluster has last shared. It is decoded only if someone asks who was told.
+    private struct Inheritance {
+        var json: [UInt8] = []
+        var alerts: SharedAlerts?
+    }
     private let state: Mutex<State>
+    private let inheritance = Mutex(Inheritance())
     private let sender: Sender
     private let senders = DispatchGroup()
     private let news = Bell()
@@ -71,6 +78,16 @@ package final class Notifier: Sendable {
     package var scope: String? { state.withLock { $0.reconciler.origin?.scope } }
     package var receivers: [ReceiverStatus] { state.withLock { $0.reconciler }.statuses }
 
+    /// The open incidents, each with the receivers that get it.
+    package func addingReceipts(to incidents: [Incident]) -> [Incident] {
+        guard !incidents.isEmpty else { return [] }
+        let ofSender = inheritance.withLock { shared in
+            if shared.alerts == nil { shared.alerts = try? WireJSON.decode(SharedAlerts.self, from: shared.json) }
+            return shared.alerts
+        }
+        return state.withLock { $0.reconciler }.addingReceipts(to: incidents, ofSender: ofSender)
+    }
+
     /// As `Reconciler.synchronize`.
     func synchronize(open: [Incident], closed: [Incident]) {
         change { $0.synchronize(open: open, closed: closed, at: MonotonicClock.now, time: present) }
@@ -88,6 +105,7 @@ package final class Notifier: Sendable {
     /// As `Reconciler.assume`. Call it once a second.
     package func assume(_ role: SendingRole?, isCovered: Bool, inheritance: [UInt8]) {
         let now = MonotonicClock.now
+        self.inheritance.withLock { if $0.json != inheritance { $0 = Inheritance(json: inheritance) } }
         state.withLock { state in
             state.reconciler.doubtRole()
             state.roleEnd = now + .seconds(3)

@@ -64,6 +64,28 @@ struct Reconciler: Sendable {
         return SavedLedgers(receivers: kept.mapValues(\.ledger.saved), roles: kept.mapValues(\.receiver.role))
     }
 
+    /// The incidents with their receipts, as far as it knows them.
+    /// - Parameter ofSender: In a cluster, what its sender has last shared.
+    func addingReceipts(to incidents: [Incident], ofSender: SharedAlerts?) -> [Incident] {
+        let shared = duty?.role == .standby ? ofSender : nil
+        var book = ReceiptBook()
+        for key in configured {
+            guard let outbox = outboxes[key], outbox.traits.getsIncidents else { continue }
+            book.add(
+                outbox, ofSender: shared?.ledgers.receivers[key] ?? [],
+                failsAtSender: shared?.failing?.contains(key) == true)
+        }
+        guard !book.isEmpty else { return incidents }
+        return incidents.map { incident in
+            // The sender of the cluster warns of such trouble in its own words.
+            guard let open = open?[incident.id], duty?.covers(incident) != true else { return incident }
+            var incident = incident
+            incident.receipts = book.receipts(of: open)
+            incident.unselected = book.unselectedNodes(of: open)
+            return incident
+        }
+    }
+
     /// Continues after a restart. The alerts of open incidents stay as they are until `update` describes their nodes.
     ///
     /// - Parameters:
@@ -200,6 +222,8 @@ struct Reconciler: Sendable {
                     isProblem: true))
         }
         let failure = outboxes[key]?.status.failure
+        // The other detectors of a cluster show which receivers fail.
+        if duty != nil, (failure == nil) != (before.failure == nil) { isUnsaved = true }
         if let failure, before.failure == nil {
             entries.append(LogEntry("receiver \(before.name) fails: \(failure)", isProblem: true))
         } else if failure == nil, before.failure != nil {
@@ -258,7 +282,7 @@ extension Reconciler {
         shared.ledgers = shared.ledgers.filter { !firing.contains(Alert.Topic($0)) }
         // The role goes round while no detector can deliver. Each new sender would otherwise call the dead man's switch.
         for key in configured { outboxes[key]?.ledger.notePendingPagesAsFailed() }
-        for state in duty?.inherit(shared, open: Set(open.keys), at: now, time: time) ?? [] {
+        for state in duty?.inherit(shared, open: open, at: now, time: time) ?? [] {
             updateLedgers(with: [OpenIncident(state)], departures: [:], at: now, time: time)
         }
         repeatOpenIncidents(at: now, time: time)
@@ -271,6 +295,8 @@ extension Reconciler {
         duty?.includedUntil = time
         var shared = SharedAlerts(at: time, ledgers: ledgers.filter { !$0.isAboutOneDetector })
         shared.ledgers.stateTopicsInKeys()
+        let failing = configured.filter { outboxes[$0]?.status.failure != nil }
+        shared.failing = failing.isEmpty ? nil : failing
         return shared
     }
 }

@@ -61,8 +61,16 @@ struct Selection: Hashable, Sendable {
         return views
     }
 
-    private func selected(_ members: [IncidentState.Member]) -> [IncidentState.Member] {
-        members.filter { member in filters.contains { $0.admits(member.identity) && $0.admits(labels: member.labels) } }
+    func concerns(_ open: OpenIncident) -> Bool { !views(of: open) { _ in false }.isEmpty }
+
+    func unselected(_ members: [IncidentState.Member]) -> [IncidentState.Member] {
+        filters.contains(where: \.selectsAll) ? [] : members.filter { !selects($0) }
+    }
+
+    private func selected(_ members: [IncidentState.Member]) -> [IncidentState.Member] { members.filter(selects) }
+
+    private func selects(_ member: IncidentState.Member) -> Bool {
+        filters.contains { $0.admits(member.identity) && $0.admits(labels: member.labels) }
     }
 
     /// For a node whose name is not known. With its labels, it is a healthy one, and must not stand for the nodes that a filter names.

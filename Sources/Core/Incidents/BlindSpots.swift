@@ -64,6 +64,9 @@ extension Incident {
 
     package var isAboutDNS: Bool { isAbout([.dns]) }
 
+    /// Whether it is about a key that must be replaced. The refusal of its nodes has its own incident.
+    package var isAboutExpiry: Bool { isAbout([.expiry(group: group ?? "")]) }
+
     package var isAboutSomeNodes: Bool { kind == .blind && Blindness.isAboutSomeNodes(subject) }
     /// Whether it says that the detector cannot know if some jobs run, or with which result.
     package var isAboutUnknownRuns: Bool {

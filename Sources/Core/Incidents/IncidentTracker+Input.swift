@@ -32,6 +32,8 @@ extension IncidentTracker {
         case holdsOfCluster([String?])
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)
+        /// All nodes whose refusal has an incident. They get no incidents of their own meanwhile.
+        case refusedNodes(Set<NodeIdentity>)
         case settings(IncidentSettings)
     }
 }

@@ -207,6 +207,7 @@ package struct IncidentTracker: Sendable {
         case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all, at: now)
         case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
+        case .refusedNodes(let all): troubles.replaceRefusedNodes(by: all, at: now)
         case .settings(let settings):
             self.settings = settings
             troubles.change(settings, at: now)

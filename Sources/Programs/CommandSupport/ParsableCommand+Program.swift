@@ -52,6 +52,7 @@ extension ParsableCommand {
                 let topic = arguments.first { $0 != "help" }
                 return Console.print(advice(onCommand: topic) ?? guide.overview)
             }
+            if let help = shortHelp(for: error, after: arguments) { return Console.print(help.text) }
             // The parser maps unknown errors to status 1 (`.failure`) and its own errors never to 1. So all other
             // errors with status 1 are ours.
             if error is ExitCode || exitCode(for: error) != .failure {
@@ -73,6 +74,16 @@ extension ParsableCommand {
             LogOutput.flush()
             exit(withError: ExitCode(2))
         }
+    }
+
+    /// Nil unless the error stands for the help that `-h` has asked for.
+    private static func shortHelp(for error: any Error, after arguments: [String]) -> ShortHelp? {
+        guard exitCode(for: error).isSuccess, arguments.contains("-h"), !arguments.contains("--help") else {
+            return nil
+        }
+        let name = arguments.first { $0 != "help" }
+        let command = configuration.subcommands.first { $0.configuration.commandName == name } ?? self
+        return ShortHelp(of: command.configuration, whole: fullMessage(for: error))
     }
 
     /// Nil if the word is a command or an option.

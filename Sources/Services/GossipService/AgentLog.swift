@@ -33,10 +33,12 @@ struct AgentLog {
         logIsolation(problem, at: now)
         logInterval(of: agent)
         logSmallCluster(of: agent.nodeCount, at: now)
-        return GossipStatus(
+        var status = GossipStatus(
             cluster: configuration.cluster, agents: agent.nodeCount,
             configuredIntervalSeconds: agent.configuration.every.seconds, intervalSeconds: agent.interval.seconds,
             refused: Dictionary(uniqueKeysWithValues: refusals.counts.map { ($0.rawValue, $1) }), problem: problem)
+        status.refusing = refusals.isRising(at: now)
+        return status
     }
 
     private func sentence(for isolation: GossipIsolation, members: Int) -> String {

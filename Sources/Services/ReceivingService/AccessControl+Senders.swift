@@ -141,16 +141,18 @@ extension AccessControl {
         }.sorted()
     }
 
-    /// The summary of each alert that is due.
+    /// The summary of each alert that is due, and the suspected nodes for which the alerts about refusals speak.
     /// - Parameter open: Those of the last call.
-    package func alerts(after open: Set<AccessAlert>, at now: Instant) -> [AccessAlert: String] {
+    package func alerts(after open: Set<AccessAlert>, at now: Instant) -> (
+        summaries: [AccessAlert: String], refused: Set<NodeIdentity>
+    ) {
         let survey = survey(at: now)
         var alerts = expiryAlerts(in: survey)
         alerts.merge(refusalAlerts(in: survey, after: open, at: now)) { first, _ in first }
         alerts[.lockout] = (addresses.lastingProblem(at: now) ?? lockouts.first).map {
             $0.prefix(1).uppercased() + $0.dropFirst()
         }
-        return alerts
+        return (alerts, Set(survey.refused.keys.filter { alerts[.refusal(group: $0.group)] != nil }))
     }
 
     private func expiryAlerts(in survey: Entrance.Survey) -> [AccessAlert: String] {

@@ -99,6 +99,7 @@ package final class AccessControl: Sendable {
         var status = SecurityStatus()
         (status.key, status.insecure) = (key?.publicKey.fingerprint, settings.isInsecure)
         (status.refused, status.problems) = (audit.refusals, current.withLock { $0.problems })
+        status.refusing = audit.isRefusing
         return status
     }
 

@@ -7,7 +7,7 @@ import Synchronization
 /// Logs and publishes who did what, and counts refusals. What peers can repeat gets one entry per minute.
 package final class AuditTrail: Sendable {
     private struct State {
-        var refusals: [SecurityStatus.Refusal: Int64] = [:]
+        var refusals = RateLimitedLog<SecurityStatus.Refusal>()
         /// Apart for each kind, so that strangers cannot hide what the holders of keys do.
         var throttles: [String: Throttle] = [:]
         var publish: (@Sendable (AccessNotice) -> Void)?
@@ -20,8 +20,9 @@ package final class AuditTrail: Sendable {
     init(logger: Logger) { self.logger = logger }
 
     var refusals: [String: Int64] {
-        Dictionary(uniqueKeysWithValues: state.withLock(\.refusals).map { ($0.rawValue, $1) })
+        Dictionary(uniqueKeysWithValues: state.withLock(\.refusals.counts).map { ($0.rawValue, $1) })
     }
+    var isRefusing: Bool { state.withLock { $0.refusals.isRising(at: MonotonicClock.now) } }
 
     /// - Parameter publish: Called on any thread, for the first entries so far and for each further one.
     package func publish(with publish: @escaping @Sendable (AccessNotice) -> Void) {
@@ -65,7 +66,7 @@ package final class AuditTrail: Sendable {
         _ refusal: SecurityStatus.Refusal, by name: String?, at address: String? = nil,
         _ explanation: @autoclosure () -> String
     ) {
-        state.withLock { $0.refusals[refusal, default: 0] += 1 }
+        state.withLock { $0.refusals.count(refusal, at: MonotonicClock.now) { _ in } }
         record(kind: refusal.rawValue, from: address ?? name ?? "") { AccessNotice(.refused, explanation(), by: name) }
     }
 

@@ -7,7 +7,7 @@ import PhiPlatform
 /// of log lines.
 ///
 /// Inlinable, so that other modules get code for their type of reason.
-@usableFromInline package struct RateLimitedLog<Reason: Hashable & Sendable> {
+@usableFromInline package struct RateLimitedLog<Reason: Hashable & Sendable>: Sendable {
     @usableFromInline package internal(set) var counts: [Reason: Int64] = [:]
     @usableFromInline var lastLogged: [Reason: (at: Instant, count: Int64)] = [:]
 
@@ -23,6 +23,11 @@ import PhiPlatform
         lastLogged[reason] = (now, count)
         log(count - (last?.count ?? 0))
     }
+}
+
+extension RateLimitedLog {
+    /// Whether it has counted anything in about the last ten minutes. A count alone does not say whether its cause was repaired.
+    package func isRising(at now: Instant) -> Bool { lastLogged.values.contains { now - $0.at < .seconds(600) } }
 }
 
 extension RateLimitedLog<Int32> {

@@ -14,6 +14,7 @@ private struct RandomFields: JSONFields {
     ]
     private static let others = [
         "0", "7", "-12", "0.125", "3.2000000001", "1e-07", "1800000000000", "true", "false", "[]", #"["a","\""]"#,
+        #"[{"name":"a","state":"waiting"},{"name":"]","state":"failing"}]"#,
     ]
     private static let values = texts.compactMap { try? WireJSON.encode($0) } + others.map { Array($0.utf8) }
 

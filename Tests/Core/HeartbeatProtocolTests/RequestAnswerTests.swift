@@ -279,9 +279,8 @@ import Testing
         #expect(
             whatIf.sentences == [
                 "A replay of the last 10 min at level suspect, for the 5 nodes that would change:",
-                "current policy  phi=8: 2 false suspicions in 1000 heartbeats, "
-                    + "half of all silent nodes would be suspected within 1 s of their crash, 90 % of them within 2 s",
-                "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, detection time unknown",
+                "current policy  phi=8: 2 false suspicions in 1000 heartbeats",
+                "proposed policy phi=10: 0 false suspicions in 1000 heartbeats",
             ])
     }
 

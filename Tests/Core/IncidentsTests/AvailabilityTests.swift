@@ -266,3 +266,16 @@ private struct Past {
         #expect(try past.answer(at: 160) { $0.level = "evict" }.total.seconds.suspected == 60)
     }
 }
+
+struct `A node that is down for longer than the history lasts` {
+    @Test func `stays in the availability while its incident remembers it`() throws {
+        var past = Past(maxAge: 1000)
+        past.set("web/a", .trusted, at: 0)
+        past.set("web/a", .suspected, at: 100)
+        past.set("web/a", .forgotten, at: 200, cause: "retention")
+        past.book.trim(at: Past.time(5000))
+        let node = identity("web/a")
+        past.book.restore([node: DroppedNode(node, labels: [:], since: Past.time(100), pausedUntil: nil)])
+        #expect(try past.seconds(of: "web/a", at: 5000) == [0, 1000, 0, 0, 0])
+    }
+}

@@ -10,6 +10,8 @@ public struct GossipStatus: Codable, Hashable, Sendable {
     public var intervalSeconds: Double
     /// Messages of other agents, or parts of them, that it refused, by reason.
     public var refused: [String: Int64]
+    /// Whether it has refused something in the last ten minutes; nil from an agent before version 0.9.
+    package var refusing: Bool?
     /// Why no other agent answers this one; nil while some do, or if it has none to try.
     public var problem: String?
 
@@ -22,7 +24,7 @@ public struct GossipStatus: Codable, Hashable, Sendable {
         (self.configuredIntervalSeconds, self.intervalSeconds) = (configuredIntervalSeconds, intervalSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case cluster, agents, refused, problem
+        case cluster, agents, refused, refusing, problem
         case configuredIntervalSeconds = "configured_interval_seconds"
         case intervalSeconds = "interval_seconds"
     }

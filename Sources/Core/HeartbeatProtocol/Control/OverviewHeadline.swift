@@ -69,7 +69,7 @@ package struct Headline: Codable, Hashable, Sendable {
 package struct OpenIncidents: Codable, Hashable, Sendable {
     package let count: Int
     /// Silenced ones come last. Otherwise those with more nodes come first, and then the newer ones.
-    package let worst: [Incident]
+    package var worst: [Incident]
 
     private static let maxListed = 20
 

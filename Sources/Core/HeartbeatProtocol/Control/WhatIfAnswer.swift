@@ -92,19 +92,11 @@ extension WhatIfAnswer {
     }
 
     package var sentences: [String] {
-        func detection(_ outcome: Outcome) -> String {
-            guard let median = outcome.medianDetectionSeconds, let p90 = outcome.p90DetectionSeconds else {
-                return "detection time unknown"
-            }
-            return
-                "half of all silent nodes would be suspected within \(median.formattedDuration) of their crash, "
-                + "90 % of them within \(p90.formattedDuration)"
-        }
         func line(_ label: String, _ outcome: Outcome) -> String {
             let outages = outcome.outages.flatMap { $0 > 0 ? " and \(counted($0, "outage"))" : nil } ?? ""
             return
                 "\(label) \(PolicyName.of(outcome.policy)): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
-                + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
+                + counted(outcome.heartbeats, "heartbeat")
         }
         var lines = [summary, outlook].compactMap(\.self)
         lines += (warnings ?? []).map { "Warning: \($0)." }

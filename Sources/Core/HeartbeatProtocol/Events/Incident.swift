@@ -79,6 +79,10 @@ public struct Incident: Hashable, Sendable {
     package var outputs: [String] = []
     /// One sentence that says whether the machines of its nodes still answer; nil if that is not known.
     package var host: String?
+    /// Who was told. Only the open incidents in a detector's answers have it, and only if the detector has receivers.
+    package var receipts: Receipts?
+    /// With `receipts`, up to 100 nodes that no receiver selects, if it selects others.
+    package var unselected: [String] = []
     /// The labels that all its nodes have.
     package var labels: [String: String] = [:]
     /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
@@ -163,6 +167,7 @@ extension Incident: JSONObject, Codable {
         if listedOutputs != nil || Fields.isReading { try fields.field("outputs", &listedOutputs) }
         outputs = listedOutputs ?? []
         try fields.field("pause", &pause)
+        if receipts != nil || Fields.isReading { try fields.field("receivers", &receipts) }
         try fields.field("revision", &revision)
         var listedRuns = runs.isEmpty ? nil : runs
         if listedRuns != nil || Fields.isReading { try fields.field("runs", &listedRuns) }
@@ -170,6 +175,9 @@ extension Incident: JSONObject, Codable {
         try fields.field("silenced", &isSilenced)
         try fields.field("subject", &subject)
         try fields.field("summary", &summary)
+        var listedNodes = unselected.isEmpty ? nil : unselected
+        if listedNodes != nil || Fields.isReading { try fields.field("unselected", &listedNodes) }
+        unselected = listedNodes ?? []
     }
 
     public func encode(to encoder: any Encoder) throws { try JSONFieldEncoder.encode(self, to: encoder) }

@@ -20,15 +20,20 @@ extension ExplainAnswer {
     package var details: [String] {
         let hasHeartbeats = isElsewhere != true && job == nil && node.silenceSeconds != nil
         let losses = target == nil && !missing.isEmpty ? [missing.joined(separator: " ")] : []
-        return (hasHeartbeats ? losses + [basis] : []) + (learned ?? []) + levels.map(sentence)
-            + (alert.map { [$0.explanation] } ?? [])
-            + circumstances + ballot
+        return (hasHeartbeats ? losses + [basis] : []) + (learned ?? []) + levels.map(sentence) + situation
     }
+
+    /// The details that say why the node has its verdict, and when it alerts.
+    package var situation: [String] { (alert.map { [$0.explanation] } ?? []) + circumstances + ballot }
 
     private var ballot: [String] {
         guard let votes, !votes.isEmpty else { return [] }
         let list = votes.sorted { $0.key < $1.key }.map { "\($0): \($1)" }.joined(separator: ", ")
-        return ["For the cluster, the node is \(node.state ?? "new"). The votes are \(list).".escapingControls]
+        let missing = votes.values.count { $0 == Verdict.suspected.rawValue }
+        let isOverruled =
+            node.state == Verdict.trusted.rawValue && missing > 0 && votes.values.contains(Verdict.trusted.rawValue)
+        let reason = isOverruled ? " A detector that still hears the node overrules those that miss it." : ""
+        return ["For the cluster, the node is \(node.state ?? "new"). The votes are \(list).\(reason)".escapingControls]
     }
 
     private var subject: String {

@@ -225,6 +225,19 @@ package struct AvailabilityBook: Sendable {
         nodes[verdict.node] = timeline
     }
 
+    /// Adds the nodes that have been down for longer than the history lasts. Only their open incidents remember them.
+    package mutating func restore(_ dropped: [NodeIdentity: DroppedNode]) {
+        let missing = dropped.filter { nodes[$0.key]?.last(at: 0) == nil }
+        for (node, down) in missing.sorted(by: { $0.key.precedes($1.key) }) {
+            var timeline = nodes[node] ?? NodeTimeline()
+            let since = down.since.unixNanoseconds
+            for level in levels.indices { timeline.set(.suspected, level: UInt8(clamping: level), at: since) }
+            timeline.droppedAt = since
+            timeline.labels = down.labels
+            nodes[node] = timeline
+        }
+    }
+
     /// Adds a pause, unless its beginning is known: it is older than all events then.
     package mutating func restore(pauseOf node: NodeIdentity, until end: Int64) {
         guard nodes[node]?.pauses.isEmpty ?? true else { return }

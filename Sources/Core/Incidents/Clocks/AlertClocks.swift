@@ -11,6 +11,8 @@ struct AlertClocks: Sendable {
     var lastMoment: Moment
     /// The nodes whose next failed probe the detector must be asked for.
     var awaitedProbes = AwaitedProbes()
+    /// The nodes that the detector refuses, as far as an incident about that refusal speaks for them.
+    var refused: Set<NodeIdentity> = []
     var clocks: [Slot: AlertClock] = [:]
     private(set) var debts: [Slot: SilenceDebt] = [:]
 
@@ -52,8 +54,14 @@ extension Fleet {
 
     /// Whether the node's alert is due. A node can become part of a common outage before its minute is over.
     func isDue(_ slot: Slot, asPartOfOutage: Bool, at now: Instant) -> Bool {
+        guard !isOnlyRefused(slot) else { return false }
         let rules = rules(for: slot)
         return self[clock: slot].map { $0.opening(asPartOfOutage ? rules.withoutStalls : rules).until <= now } ?? false
+    }
+
+    /// Whether the node is silent because the detector refuses it, and people are told of that instead.
+    func isOnlyRefused(_ slot: Slot) -> Bool {
+        alerts.refused.contains(self[slot].identity) && self[clock: slot]?.openedAt == nil
     }
 
     /// Whether the node has a longer wait than others. No wider outage takes it in before that is over.

@@ -15,6 +15,7 @@ package struct AlertForecast: Sendable {
     private var moment = Moment(now: .earliest, time: .distantPast)
     private var pending: [NodeIdentity: Pending] = [:]
     private var debts: [NodeIdentity: SilenceDebt] = [:]
+    private var refused: Set<NodeIdentity> = []
 
     package init() {}
 
@@ -23,6 +24,7 @@ package struct AlertForecast: Sendable {
         waits = fleet.alerts.waits
         self.level = level
         stalls = fleet.alerts.stalls
+        refused = fleet.alerts.refused
         moment = fleet.alerts.lastMoment
         for (slot, clock) in fleet.alerts.clocks where clock.openedAt == nil && fleet[slot].isSuspected {
             pending[fleet[slot].identity] = Pending(clock: clock, rules: fleet.rules(for: slot))
@@ -32,8 +34,9 @@ package struct AlertForecast: Sendable {
         }
     }
 
-    /// When the node would alert if nothing but silence followed. Nil if it is paused or gone.
+    /// When the node would alert if nothing but silence followed. Nil if it is paused, refused, or gone.
     package func outlook(of node: NodeIdentity, explainedBy answer: ExplainAnswer) -> AlertOutlook? {
+        guard !refused.contains(node) else { return nil }
         let followsFirstLevel = answer.job != nil || level == nil
         let counting = answer.levels.first { followsFirstLevel || $0.name == level }
         let isPaused = answer.pause != nil || answer.node.alertPause != nil

@@ -77,6 +77,18 @@ extension NodeTroubles {
         fleet.alerts.noteReturn(of: slot, at: instant, in: fleet[slot].identity.group, fleet.rules(for: slot))
     }
 
+    /// A node that is let in again gets one more timeout to be heard.
+    mutating func replaceRefusedNodes(by all: Set<NodeIdentity>, at now: Instant) {
+        for node in exchange(&fleet.alerts.refused, with: all).subtracting(all) {
+            guard let slot = fleet.slots[node], fleet[clock: slot] != nil, fleet[clock: slot]?.openedAt == nil else {
+                continue
+            }
+            let deadline = now + .nanoseconds(fleet[slot].timeout)
+            fleet[clock: slot]?.noteNextRun(endingBy: deadline)
+            setTimer(of: slot, at: now)
+        }
+    }
+
     /// The node has become a member of an outage.
     mutating func noteOpening(of slot: Slot, at now: Instant) {
         let isOwn = outages.table.causes[slot] == .node(fleet[slot].identity)
@@ -143,6 +155,8 @@ extension NodeTroubles {
         }
         let end = clock.end(steadyAt: fleet.flapping[slot]?.steadyAt) ?? now
         let goesOn = outages.contains(slot) ? now < end : clock.provesFailure(fleet.rules(for: slot))
-        if !goesOn || fleet[slot].isPaused { endTrouble(of: slot, fleet[slot].endReason, at: now) }
+        if !goesOn || fleet[slot].isPaused || fleet.isOnlyRefused(slot) {
+            endTrouble(of: slot, fleet[slot].endReason, at: now)
+        }
     }
 }

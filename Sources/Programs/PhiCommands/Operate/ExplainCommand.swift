@@ -11,15 +11,19 @@ struct ExplainCommand: ParsableCommand {
         commandName: "explain",
         abstract: "Explain why a node is trusted or suspected.",
         discussion: """
-            Prints the verdict, what decides the node's timeout, and what 'phi tune --suggest' advises for the node. The details follow: \
-            its φ, its threshold and timeout at each level, and its last verdicts with their reasons. On a terminal, it draws φ against the silence.
+            Prints the verdict, what decides the node's timeout, what 'phi tune --suggest' advises for the node, and its last events. \
+            On a terminal, it draws φ against the silence.
 
             Example: phi explain edge/edge-1
             """)
 
     @OptionGroup var nodes: NodeOptions
+    @Flag(help: "Also print φ, what was learned, the policy and timeout of each level, and up to ten events.")
+    var verbose = false
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
+
+    private static let maxEvents = 3
 
     func validate() throws { try nodes.all.requireNodes() }
 
@@ -34,9 +38,10 @@ struct ExplainCommand: ParsableCommand {
                     let advice = advice(for: node)
                     let chart = Console.isTerminal ? PhiChart(answer, hasUnicode: Terminal.hasUnicode) : nil
                     let paragraphs = [
-                        answer.summary, advice.suggestions.flatMap(\.lines) + advice.notes, answer.details,
+                        answer.summary + (verbose ? [] : answer.situation),
+                        advice.suggestions.flatMap(\.lines) + advice.notes, verbose ? answer.details : [],
                         chart?.lines ?? [],
-                        answer.verdicts.map { text.line($0, namesNode: false) },
+                        answer.verdicts.suffix(verbose ? .max : Self.maxEvents).map { text.line($0, namesNode: false) },
                     ]
                     return Array(paragraphs.filter { !$0.isEmpty }.joined(separator: [""]))
                 })

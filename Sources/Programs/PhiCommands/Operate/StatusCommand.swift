@@ -279,7 +279,9 @@ struct StatusCommand: AsyncParsableCommand {
                 " instead of \(gossip.configuredIntervalSeconds.formattedDuration), because --max-bytes is reached"
         }
         let refused = gossip.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
-        if !refused.isEmpty { lines.append("refused messages of agents: \(refused.joined(separator: ", "))") }
+        if !refused.isEmpty, gossip.refusing != false {
+            lines.append("refused messages of agents: \(refused.joined(separator: ", "))")
+        }
         return lines
     }
 
@@ -300,7 +302,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines.append(security.key == nil ? "insecure: peers need no keys" : "insecure: HTTP needs no token")
         }
         let refused = security.refused.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
-        if !refused.isEmpty {
+        if !refused.isEmpty, security.refusing != false {
             lines.append("refused for lack of a key or a permission: \(refused.joined(separator: ", "))")
         }
         return lines
@@ -317,11 +319,9 @@ struct StatusCommand: AsyncParsableCommand {
         }
         if let gossip = service.gossip { lines += Self.lines(gossip) }
         if let cluster = service.cluster { lines.append(Self.line(cluster)) }
-        if let warning = service.cluster?.warning { lines.append(warning.escapingControls) }
+        if let warning = service.cluster?.warning { lines.append(Colour.amber("warning: \(warning)".escapingControls)) }
         if let security = service.security { lines += Self.lines(security) }
         if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
-        let dropped = service.malformed.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
-        if !dropped.isEmpty { lines.append("dropped malformed heartbeats: \(dropped.joined(separator: ", "))") }
         if let store = service.stateStore, store.lost == nil {
             lines.append("state store: \(counted(store.events, "event")) in \(store.folder.escapingControls)")
         }

@@ -30,7 +30,8 @@ struct IncidentTable {
                 incident.cause ?? incident.summary,
             ]
             let remarks = [
-                incident.host, nodes(of: incident), pause(of: incident),
+                incident.host, nodes(of: incident), pause(of: incident), Self.receivers(of: incident),
+                Self.untold(of: incident),
                 incident.cause.map { _ in "ended: \(incident.summary)" },
             ]
             let details = remarks.compactMap(\.self) + incident.runs
@@ -46,7 +47,8 @@ struct IncidentTable {
     func headlines(_ open: [Incident]) -> [String] {
         let lines = Self.byUrgency(open).prefix(Self.maxListed).map { incident in
             let title = incident.isSilenced ? Colour.amber("silenced incident") : Colour.red("incident")
-            return "\(title) since \(times.format(incident.began)): \(incident.summary.escapingControls)"
+            let untold = Self.untold(of: incident).map { " (\(Colour.amber($0.escapingControls)))" } ?? ""
+            return "\(title) since \(times.format(incident.began)): \(incident.summary.escapingControls)\(untold)"
         }
         let rest = open.count - lines.count
         return lines + (rest > 0 ? ["… and \(counted(rest, "more incident")): see 'phi incidents'"] : [])
@@ -70,6 +72,19 @@ struct IncidentTable {
             return (incident.isSilenced ? 1 : 0, kind, -max(0, incident.count), incident.began)
         }
         return open.sorted { rank($0) < rank($1) }
+    }
+
+    private static func receivers(of incident: Incident) -> String? {
+        guard let all = incident.receipts?.all, !all.isEmpty else { return nil }
+        return "receivers: " + all.map { "\($0.name) (\($0.state.rawValue))" }.joined(separator: ", ")
+    }
+
+    private static func untold(of incident: Incident) -> String? {
+        if incident.receipts?.all.isEmpty == true { return "no one is told, because no receiver selects it" }
+        guard let first = incident.unselected.first else { return nil }
+        let isOne = incident.unselected.count == 1
+        return
+            "no one is told of \(first)\(isOne ? "" : " and other nodes"), because no receiver selects \(isOne ? "it" : "them")"
     }
 
     private static func state(of incident: Incident) -> String {

@@ -757,6 +757,11 @@ components:
         runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs and with each node that reported a failure}
         host: {type: string, description: One sentence that says whether the machines of its nodes still answer}
         outputs: {type: array, items: {type: string}, description: What its failed jobs have printed}
+        receivers:
+          type: array
+          description: The receivers that select it. Only in an open incident, and only if the detector has receivers
+          items: {type: object, required: [name, state], properties: {name: {type: string}, state: {enum: [delivered, waiting, failing]}}}
+        unselected: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}, description: Its nodes that no receiver selects}
         count: {type: integer}
         nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
         silenced: {type: boolean}

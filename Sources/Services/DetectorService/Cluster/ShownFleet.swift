@@ -155,3 +155,14 @@ extension NodeGlance {
 
     var isForeign: Bool { slot >= NodeGlance.firstForeignSlot }
 }
+
+extension ExplainAnswer {
+    /// In a cluster, the verdicts that the detector shows may not be its own. Its own suspicion then says nothing about the process.
+    mutating func followShownVerdicts() {
+        for (index, level) in levels.enumerated() where level.state != node.levels[level.name]?.state {
+            levels[index].state = node.levels[level.name]?.state
+            levels[index].secondsLeft = nil
+        }
+        if node.state == NodeStatus.State.trusted.rawValue { host = nil }
+    }
+}

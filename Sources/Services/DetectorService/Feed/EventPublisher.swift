@@ -410,7 +410,8 @@ struct EventPublisher: ~Copyable {
         answer.problems = sources.problems
         answer.silentCarriers = links.report.turn(at: links.now).silentCarriers
         var advice = [links.configurationWatch.warning].compactMap(\.self) + links.downNodes.advice.withLock { $0 }
-        advice += sources.warningsOfUnwatchedNodes + links.downNodes.probeWarnings.withLock { $0.advice }
+        advice +=
+            status.warnings + sources.warningsOfUnwatchedNodes + links.downNodes.probeWarnings.withLock { $0.advice }
         answer.advice = advice.isEmpty ? nil : advice
         answer.alertScope = incidents.link.notifier.scope
         return answer

@@ -101,6 +101,12 @@ package struct DetectorStatus: Sendable {
     package var gossip: GossipStatus?
     var maintenance: [NodeSelection] = []
     var alertPauses: [AlertPause] = []
+    var isDroppingMalformed = false
+
+    var warnings: [String] {
+        let counts = malformed.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
+        return isDroppingMalformed ? ["dropped malformed heartbeats: \(counts.joined(separator: ", "))"] : []
+    }
 }
 
 extension PolicyTable {

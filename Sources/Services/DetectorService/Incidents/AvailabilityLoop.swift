@@ -71,6 +71,7 @@ struct AvailabilityLoop: ~Copyable {
         case .alertRule(let rule): alertRule = rule
         case .request(let question, let sink):
             applyEvents()
+            book.restore(links.downNodes.dropped)
             links.publisher.put(.reply(Reply(content: answer(question), sink: sink)))
             link.noteAnswer()
         }

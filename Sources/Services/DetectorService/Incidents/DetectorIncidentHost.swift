@@ -39,15 +39,16 @@ struct DetectorIncidentHost: IncidentHost {
     private func checkAccess(at now: Instant) -> [IncidentTracker.Input] {
         links.access.senders.save(at: now)
         let former = link.report.accessAlerts.withLock { $0 }
-        let present = links.access.alerts(after: former, at: now)
+        let (present, refused) = links.access.alerts(after: former, at: now)
         link.report.accessAlerts.withLock { $0 = Set(present.keys) }
-        return former.union(present.keys).map { alert in
-            switch alert {
-            case .lockout: .blindness(.lockout, present[alert])
-            case .refusal(let group): .blindness(.refusal(group: group), present[alert])
-            case .expiry(let group): .blindness(.expiry(group: group), present[alert])
+        return [.refusedNodes(refused)]
+            + former.union(present.keys).map { alert in
+                switch alert {
+                case .lockout: .blindness(.lockout, present[alert])
+                case .refusal(let group): .blindness(.refusal(group: group), present[alert])
+                case .expiry(let group): .blindness(.expiry(group: group), present[alert])
+                }
             }
-        }
     }
 
     private func follow(_ cluster: ClusterLink, at now: Instant) {

@@ -117,6 +117,7 @@ struct OverviewSurvey: FleetSurvey {
                 )
                 overview.summarize()
                 overview.incidents = feed.incidents
+                overview.incidents?.worst = feed.sources.incidents.notifier.addingReceipts(to: feed.incidents.worst)
                 overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
                 let receivers = feed.sources.incidents.notifier.receivers
                 overview.receivers = receivers.isEmpty ? nil : receivers

@@ -192,7 +192,8 @@ struct RequestHandler {
             malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
             policies: fleet.detector.policies, gossip: gossip, maintenance: fleet.pauses.windows,
-            alertPauses: fleet.pauses.alertPauses(at: links.now))
+            alertPauses: fleet.pauses.alertPauses(at: links.now),
+            isDroppingMalformed: intake.malformed.isRising(at: links.now))
     }
 
     // MARK: Changes

@@ -19,16 +19,12 @@ extension WatchedFleet {
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
-        // In a cluster, the verdict that the detector shows may not be its own.
-        for (index, level) in answer.levels.enumerated() where level.state != node.levels[level.name]?.state {
-            answer.levels[index].state = node.levels[level.name]?.state
-            answer.levels[index].secondsLeft = nil
-        }
         answer.curve = detector.curve(of: status)
         answer.failure = failure(of: status)
         // A job has no lasting connection.
         if status.job == nil { answer.address = status.identity.flatMap { addresses[$0]?.address } }
         answer.host = hosts.answer(about: status, silentCarriers: detector.silentCarriers)
+        answer.followShownVerdicts()
         answer.target = target(of: status)
         answer.probes = recentProbes(of: status)
         if answer.target == nil, !answer.levels[0].endsBetweenHeartbeats {

@@ -21,7 +21,8 @@ extension SystemTests {
                 "samples":9,"sequence":7,"silence_seconds":3},"verdicts":[\#(verdict)]}
                 """#
             try await expect(
-                "explain edge/edge-1 --utc", sends: #"{"do":"explain","id":1,"node":"edge/edge-1"}"#, answer: answer,
+                "explain edge/edge-1 --utc --verbose", sends: #"{"do":"explain","id":1,"node":"edge/edge-1"}"#,
+                answer: answer,
                 prints: [
                     "edge/edge-1 is suspected. It was last heard 3 s ago; a heartbeat is expected every 1 s.", "",
                     "φ is 9.5, estimated from 9 gaps between heartbeats.",
@@ -98,10 +99,8 @@ extension SystemTests {
                 "tune --what-if \(line)", sends: request, answer: answer,
                 prints: [
                     "A replay of the last 10 min at level suspect, for the 1 node that would change:",
-                    "current policy  phi=8: 1 false suspicion in 1000 heartbeats, "
-                        + "half of all silent nodes would be suspected within 1.25 s of their crash, 90 % of them within 3 s",
-                    "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, "
-                        + "half of all silent nodes would be suspected within 2 s of their crash, 90 % of them within 4 s",
+                    "current policy  phi=8: 1 false suspicion in 1000 heartbeats",
+                    "proposed policy phi=10: 0 false suspicions in 1000 heartbeats",
                 ])
         }
 
