@@ -10,7 +10,8 @@ RACKS = {"db/db-1": 1, "db/db-2": 3, "web/web-1": 1, "web/web-2": 1, "web/web-3"
 
 def pictures(run):
     """the fleet, and one node"""
-    detector = HTTPDetector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state", PHI_NOTIFY="[{exec: 'true', name: on-call}]")
+    detector.swarm(2, "--group=edge", "--loss=0.15", "--seed=1")
     nodes = {name: detector.beat(name, "--every=1s", f"--label=rack={rack}") for name, rack in RACKS.items()}
     start = time.monotonic()
 
@@ -42,12 +43,13 @@ def pictures(run):
         box = page.locator(last).bounding_box()
         page.screenshot(path=ROOT / f"docs/images/{view}-light.png", clip={"x": 0, "y": 0, "width": 1280, "height": box["y"] + box["height"] + 6})
 
-    page.wait_for_selector("#open-incidents .down")
+    page.wait_for_selector("#open-incidents .down .told .up")
     page.wait_for_selector("#rows .bar .suspected")
     take("fleet", "#bar-legend")
-    page.goto(f"http://{detector.address}/#node?name=db/db-2")
-    page.wait_for_selector("#outages a")
-    take("node", "#details")
+    page.goto(f"http://{detector.address}/#node?name=edge/node-1")
+    page.wait_for_selector("#arrivals svg")
+    page.wait_for_selector("#node-bar svg")
+    take("node", "#node-body > .panel")
     run.expect(not page.errors, page.errors)
 
 

@@ -17,7 +17,7 @@ package struct NodeCharts {
         (self.node, all, self.histogram, last) = (node, gaps, histogram, gaps.suffix(Self.lastCount))
     }
 
-    /// Empty without gaps. The live page shows the first two near its top.
+    /// Empty without gaps. The live page finds two of them by their titles, and shows them near its top.
     package var figures: Markup {
         guard !all.isEmpty else { return "" }
         let charts = [curve, distribution, phi, share, arrivals, Chart(Calibration.curve(all.compactMap(\.phi)))]
@@ -33,7 +33,8 @@ package struct NodeCharts {
 
     /// A stroke for each heartbeat, up to the value that its gap reached, and one for the present silence.
     private func overTime(
-        _ title: String, value: (JudgedGap) -> Double?, threshold: (JudgedGap) -> Double?, now: Double?,
+        _ title: String, value: (JudgedGap) -> Double?, threshold: (JudgedGap) -> Double?,
+        named name: String = "threshold", now: Double?,
         y: (Double) -> Axis
     ) -> Chart? {
         guard let first = last.first, let highest = last.compactMap(value).max() else { return nil }
@@ -44,7 +45,7 @@ package struct NodeCharts {
         var marks = last.compactMap { gap in value(gap).map { Mark.strokes([time(gap)], from: 0, to: $0, .accent) } }
         marks += [.line(thresholds, .threshold), .boxes([span * 0.02...span * 0.05], from: 0, to: now ?? 0, .ink)]
         var legend: [Chart.LegendEntry] = [
-            .init("heartbeat", .accent), .init("threshold", .threshold), .init("now", .ink, .box),
+            .init("heartbeat", .accent), .init(name, .threshold), .init("now", .ink, .box),
         ]
         for (name, pen, isOutage) in [("false suspicion", Pen.mistake, false), ("outage", .outage, true)] {
             let dots = last.filter { $0.ending != nil && ($0.ending == .outage) == isOutage }.map {
@@ -100,7 +101,9 @@ package struct NodeCharts {
     }
 
     private var arrivals: Chart? {
-        overTime("Last arrivals", value: \.seconds, threshold: \.timeout, now: node.node.silenceSeconds) {
+        overTime(
+            "Last arrivals", value: \.seconds, threshold: \.timeout, named: "timeout", now: node.node.silenceSeconds
+        ) {
             Axis(secondsFrom: 0, to: $0, label: "gap before the arrival")
         }
     }

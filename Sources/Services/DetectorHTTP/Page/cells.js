@@ -11,13 +11,15 @@ const STATES = {
 };
 for (let tenth = 0; tenth < 10; tenth++) {
   const share = `${tenth * 10} to ${tenth * 10 + 10} % of its timeout used`;
-  STATES[tenth] = { condition: 'up', words: `trusted, ${share}`, colour: '--used', tenth };
-  STATES['abcdefghij'[tenth]] = { condition: 'late', words: `late, ${share}`, colour: '--late', sign: 'M5 3l2.3 4H2.7z', tenth };
+  STATES[tenth] = { condition: 'up', words: `trusted, ${share}`, colour: '--used', tenth, share: (tenth + 0.5) / 10 };
+  STATES['abcdefghij'[tenth]] = { condition: 'late', words: `late, ${share}`, colour: '--late', sign: 'M5 3l2.3 4H2.7z', tenth, share: (tenth + 0.5) / 10 };
 }
 
 export const FREE = '-';
 export const LEGEND = [['0369', 'trusted: fills as the timeout is used'], ['j', 'late'], ...[...'SDHPNUL'].map((code) => [code, STATES[code].words])];
 export const conditionOf = (code) => STATES[code]?.condition;
+/** How much of its timeout the node has used, from 0 to 1; undefined if no timeout is running. */
+export const shareOf = (code) => ('DSH'.includes(code) ? 1 : STATES[code]?.share);
 export const describe = (code) => STATES[code]?.words ?? 'forgotten';
 export const colour = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);
 

@@ -38,6 +38,34 @@ export function updateList(list, items, keyOf, make) {
   return children;
 }
 
+const KEEP_HEIGHT_MS = 60_000;
+
+/**
+ * Lets a part of the page grow at once, but shrink only after a minute. So text that comes and goes does not move what is below it.
+ * The part gives up its space at once if the reader clicks in it or opens another view, if it is hidden, or if its width changes.
+ * @param {HTMLElement} part The only child of an element of the class `steady`.
+ */
+export function keepHeight(part) {
+  const frame = part.parentElement;
+  let width = 0;
+  let height = 0;
+  let timer = 0;
+  function fit() {
+    clearTimeout(timer);
+    timer = 0;
+    width = part.offsetWidth;
+    height = part.offsetHeight;
+    frame.style.minHeight = '';
+    frame.style.minHeight = `${frame.offsetHeight}px`;
+  }
+  part.addEventListener('click', fit);
+  addEventListener('hashchange', fit);
+  new ResizeObserver(() => {
+    if (part.offsetWidth !== width || part.offsetHeight >= height) fit();
+    else timer ||= setTimeout(fit, KEEP_HEIGHT_MS);
+  }).observe(part);
+}
+
 export function onSubmit(form, action) {
   form.addEventListener('submit', (event) => {
     event.preventDefault();

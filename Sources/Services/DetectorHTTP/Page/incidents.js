@@ -3,6 +3,7 @@ import { get } from './api.js';
 import { duration, now, time } from './clock.js';
 import { $, counted, element, marked, nodeLink, paragraph, sign, update, updateList, withQuery } from './dom.js';
 import { eventRow, fold, literally } from './events.js';
+import { told } from './receivers.js';
 
 /**
  * @typedef {object} Incident
@@ -24,10 +25,15 @@ import { eventRow, fold, literally } from './events.js';
  * @property {string[]} groups
  * @property {Record<string, string>} labels
  * @property {boolean} silenced
+ * @property {import('./receivers.js').Delivery[]} [receivers] Absent if the incident has ended, or if the detector does not know.
  * @typedef {{group: string, node: string, state: string}} Row Of the overview.
  */
 
 const FEW = 5;
+/** The usual heights in pixels of what is above the open incidents, and of one incident. */
+const HEIGHTS = { wide: { above: 200, incident: 85 }, phone: { above: 220, incident: 150 } };
+const MIN_SHOWN = 3;
+const phone = matchMedia('(max-width: 40rem)');
 const PAGE = 50;
 const MAX_NAMES = 24;
 /** Requests for the events of one incident, and the lines that they may become. */
@@ -175,21 +181,30 @@ export function showList(list, incidents) {
     item.className = `incident ${look(incident)}`;
     update(details.firstElementChild, sign(look(incident)),
       element('span', { class: 'cause' }, marked(incident.cause ?? incident.summary), ...runs(incident), ...remark(incident)),
-      element('span', { class: 'when' }, ...when(incident)));
+      element('span', { class: 'when' }, ...when(incident)), ...told(incident));
     if (isRevised && details.open) showBody(details);
   });
+}
+
+/** How many incidents fit on the screen. It does not measure them, so that the number stays the same while their texts change. */
+function screenful() {
+  const { above, incident } = phone.matches ? HEIGHTS.phone : HEIGHTS.wide;
+  return Math.max(MIN_SHOWN, Math.floor((document.documentElement.clientHeight - above) / incident));
 }
 
 /** @param {typeof overview} newest */
 export function show(newest) {
   overview = newest;
   const { count, worst } = overview.incidents;
-  const listed = showsAll ? worst : worst.slice(0, FEW);
+  // The overview has only the worst of very many incidents. Then the control for the rest is a link to the history, which has them all.
+  const isComplete = worst.length === count;
   $('open').hidden = !count;
-  showList($('open-incidents'), listed);
-  $('more-incidents').hidden = worst.length <= FEW;
-  update($('more-incidents'), `Show ${showsAll ? FEW : worst.length}`);
-  update($('open-note'), ...(count > listed.length ? [element('a', { href: '#history' }, `And ${counted(count - listed.length, 'other incident')}`)] : []));
+  showList($('open-incidents'), showsAll && isComplete ? worst : worst.slice(0, screenful()));
+  const showAll = `Show all ${counted(count, 'open incident')}`;
+  $('more-incidents').hidden = !isComplete || count <= screenful();
+  update($('more-incidents'), showsAll ? 'Show fewer' : showAll);
+  $('all-incidents').hidden = isComplete;
+  update($('all-incidents'), showAll);
 }
 
 export function closeHistory() {

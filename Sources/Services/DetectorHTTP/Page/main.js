@@ -3,7 +3,7 @@ import { askForToken, onToken, setRights } from './access.js';
 import { Stream, get, savedToken } from './api.js';
 import { Refresher } from './bars.js';
 import { duration, hasClock, now, setClock, time } from './clock.js';
-import { $, counted, paragraph, update } from './dom.js';
+import { $, counted, keepHeight, paragraph, update } from './dom.js';
 import * as events from './events.js';
 import * as headline from './headline.js';
 import * as history from './history.js';
@@ -66,6 +66,7 @@ const stream = new Stream({
     incidents.show(overview);
     problems.show(overview);
     receivers.show(overview);
+    roster.setOverview(overview);
     $('empty').hidden = overview.selected > 0;
     const { count, seconds } = overview.mistakes;
     update($('mistakes'), `${counted(count, 'false suspicion')} in the last ${duration(Math.max(60, seconds))}.`);
@@ -149,6 +150,7 @@ addEventListener('hashchange', () => {
 });
 document.addEventListener('visibilitychange', connect);
 update($('base'), new URL('.', location.href).href);
+for (const part of document.querySelectorAll('.steady > *')) keepHeight(part);
 setInterval(glance, GLANCE_MS);
 onToken(connect);
 navigate();

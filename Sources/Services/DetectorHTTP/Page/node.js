@@ -6,9 +6,22 @@ import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, upda
 import { changeID, eventRow, fold, literally } from './events.js';
 import { has } from './incidents.js';
 import * as job from './job.js';
+import { told } from './receivers.js';
 
 // What the table of levels shows instead of the notation, by the origin of the policy.
 const POLICY_NAMES = { job: 'its due time and margin', default: 'default (adaptive)' };
+// Why the timeout is what it is, by what decides it. The detector has its own sentences for an unusually long timeout.
+const TIMEOUT_REASONS = {
+  threshold: 'Phi learned it from the gaps between the heartbeats. Less regular gaps would make it longer.',
+  minimum: 'The heartbeats are regular enough for the minimum timeout. Longer gaps would raise it.',
+  maximum: 'The gaps between the heartbeats call for a longer timeout, but this is the maximum.',
+  fixed: 'The timeout is fixed, so it does not follow the heartbeats.',
+  stalls: 'The timeout covers the stalls that this node has again and again.',
+  batches: 'The timeout covers the time between two batches of heartbeats.',
+  start: 'This is the time that a node gets for its start.',
+};
+// The charts that leave the details for the top of the page, by their captions in `NodeCharts`.
+const LEAD_CHARTS = { 'Last arrivals': 'arrivals', 'φ against the silence': 'curve' };
 // The stops of the slider, by the kind of the present policy.
 const STOPS = {
   mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
@@ -48,7 +61,7 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, alert, host }) {
+function facts({ node, levels: [first], job: runs, elsewhere, address, target, probes, failure, host }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     host?.explanation,
@@ -69,10 +82,31 @@ function facts({ node, levels: [first], job: runs, elsewhere, address, target, p
   ];
   const heartbeats = [
     ...(target ? ofTarget : ofSender),
-    first.threshold_seconds != null && `${target ? 'Without any answer, it is suspected after' : 'Its timeout is'} ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
   ];
-  return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats), alert?.explanation].filter(Boolean).join(' ');
+  return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats)].filter(Boolean).join(' ');
+}
+
+/** Keeps each number on the line of its unit. */
+const unbroken = (text) => text.replace(/(?<=\d) (?=(ms|s|min|h|d)\b)/g, '\u00a0');
+
+/** The last arrivals, the timeout that followed them, and φ. A job has its runs instead. */
+function showTimeout({ node, levels: [first], job: runs, elsewhere, target, charts }) {
+  $('lead').hidden = Boolean(runs || elsewhere) || first.threshold_seconds == null;
+  // With as many digits as the detector's sentences beside it.
+  const seconds = first.threshold_seconds;
+  update($('timeout'), seconds >= 1 && seconds < 60 ? `${Number(seconds.toPrecision(3))} s` : duration(seconds));
+  update($('timeout-meaning'), `The node is suspected after this time without ${target ? 'any answer' : 'a heartbeat'}.`);
+  update($('timeout-reason'), unbroken(first.timeout_reason ?? TIMEOUT_REASONS[first.decided_by] ?? ''));
+  $('phi-meaning').hidden = node.phi == null;
+  const figures = [...new DOMParser().parseFromString(markup?.createHTML(charts) ?? charts, 'text/html').body.children];
+  const placeOf = (figure) => (!$('lead').hidden && LEAD_CHARTS[figure.querySelector('figcaption').textContent]) || 'charts';
+  for (const place of [...Object.values(LEAD_CHARTS), 'charts']) update($(place), ...figures.filter((figure) => placeOf(figure) === place));
+}
+
+/** Only the first sentence, which says when an alert comes. The details have the reasons. */
+function showAlert({ alert }) {
+  update($('node-alert'), unbroken(alert?.explanation.split(/(?<=\.) /)[0] ?? ''));
 }
 
 /** Asks again only after a further suspicion or another policy. The page does without the suggestion if the request fails. */
@@ -103,7 +137,7 @@ async function showIncidents({ node, down }) {
   // A large incident names only its first nodes.
   const own = naming.length || !down ? naming : answer.open.filter((incident) => has(incident, node));
   const link = ({ id, subject, began }) => withQuery('#incident', { id, subject, at: Math.floor(Date.parse(began) / 1000) });
-  update($('node-incidents'), ...own.map((incident) => element('p', {}, 'Open incident: ', element('a', { href: link(incident) }, marked(incident.summary)))));
+  update($('node-incidents'), ...own.map((incident) => element('p', {}, 'Open incident: ', element('a', { href: link(incident) }, marked(incident.summary)), ...told(incident))));
 }
 
 export function show(answer) {
@@ -117,6 +151,8 @@ export function show(answer) {
   update($('node-title'), nodeName(name), ' ', badge(condition(answer)));
   const failure = answer.failure && !answer.job ? [element('q', {}, marked(answer.failure))] : [];
   update($('node-facts'), ...[facts(answer)].filter(Boolean).map(marked), ...failure);
+  showTimeout(answer);
+  showAlert(answer);
   job.show(name, answer.job);
   showSuggestion(answer);
   showIncidents(answer);
@@ -125,9 +161,6 @@ export function show(answer) {
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
     : answer.charts ? [] : ['No two heartbeats arrived in the last minutes, so there are no charts.'];
   update($('sentences'), ...[...answer.sentences, ...notes].map((sentence) => paragraph(sentence)));
-  const figures = [...new DOMParser().parseFromString(markup?.createHTML(answer.charts) ?? answer.charts, 'text/html').body.children];
-  update($('lead-charts'), ...figures.splice(0, answer.curve ? 2 : 0));
-  update($('charts'), ...figures);
   update($('levels').tBodies[0], ...answer.levels.map(levelRow));
   updateList($('verdicts'), fold((answer.target ? answer.verdicts.map(ofProbes) : answer.verdicts).reverse()), changeID, eventRow);
   const isSame = answer.levels.every((level, index) => level.policy === levels?.[index]?.policy);

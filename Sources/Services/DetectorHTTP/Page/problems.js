@@ -4,12 +4,14 @@ import { $, badge, counted, element, marked, nodeLink, update, updateList } from
 import { coveredCount, covers } from './incidents.js';
 
 const FEW = 5;
-const SHRINK_MS = 20_000;
+/** The empty list stays for this long, so that a node that returns to it moves nothing. */
+const LINGER_MS = 45_000;
+/** A shorter suspicion shows only in the headline and in the node's row. */
+const BRIEF_MS = 3000;
 const NO_TIMEOUT = 'Phi needs more heartbeats, or an announced interval, to tell when it is late';
 let overview;
 let showsAll = false;
 let rows = [];
-let filled = 0;
 let listed = -Infinity;
 
 const nameOf = (node) => `${node.group}/${node.node}`;
@@ -21,13 +23,14 @@ function condition({ state, down, share }) {
   return share == null ? 'no-timeout' : 'late';
 }
 
-/** A pause, a reboot, and a job before its first run need no one. The fleet below shows them. */
-const isAsPlanned = ({ state, reason }) => ['paused', 'left'].includes(state) || reason === 'waiting for its first run';
+/** A late heartbeat, a pause, a reboot, and a job before its first run need no one. The fleet below shows them. */
+const needsNoOne = (node) => ['late', 'paused', 'left'].includes(condition(node)) || node.reason === 'waiting for its first run';
+const isBrief = (node) => condition(node) === 'suspected' && Date.parse(overview.at) - Date.parse(node.since) < BRIEF_MS;
 
 export function show(newest) {
   overview = newest;
   const uncovered = overview.nodes.filter((node) => node.reason && !covers(node));
-  const all = uncovered.filter((node) => !isAsPlanned(node));
+  const all = uncovered.filter((node) => !needsNoOne(node) && !isBrief(node));
   const nodes = showsAll ? all : all.slice(0, FEW);
   rows = updateList($('problems').tBodies[0], nodes, nameOf, makeRow).map(({ cells }, index) => ({ cells, node: nodes[index] }));
   for (const { cells, node } of rows) {
@@ -35,28 +38,17 @@ export function show(newest) {
     update(cells[2], condition(node) === 'no-timeout' ? NO_TIMEOUT : marked(node.reason), node.failure ? element('q', {}, marked(node.failure)) : '');
   }
   if (nodes.length) listed = performance.now();
-  $('problem-list').hidden = !nodes.length && (coveredCount() > 0 || performance.now() - listed > SHRINK_MS);
+  $('problem-list').hidden = performance.now() - listed > LINGER_MS;
   $('problems').hidden = !nodes.length;
   $('more-problems').hidden = all.length <= FEW;
   update($('more-problems'), `Show ${showsAll ? FEW : all.length}`);
-  const rest = (all.length < uncovered.length ? all.length : overview.problems - coveredCount()) - nodes.length;
+  // The overview lists only the worst nodes. If all of them need someone, there may be more.
+  const { suspected = 0, held = 0, new: unheard = 0 } = overview.states;
+  const total = uncovered.some(needsNoOne) ? all.length : suspected + held + unheard - coveredCount() - uncovered.filter(isBrief).length;
+  const rest = Math.max(total, all.length) - nodes.length;
   update($('problems-note'), !nodes.length ? 'No node needs attention now.' : rest > 0 ? `And ${counted(rest, 'other node')}.` : '');
   if (hasClock()) tick();
-  keepHeight();
 }
-
-/** Rows come and go. The fleet below them must not jump under the pointer each time. */
-function keepHeight() {
-  const list = $('problem-list');
-  if (!list.hidden && list.offsetHeight < list.parentElement.offsetHeight && performance.now() - filled < SHRINK_MS) return;
-  filled = performance.now();
-  list.parentElement.style.minHeight = `${list.offsetHeight}px`;
-}
-
-addEventListener('resize', () => {
-  filled = -Infinity;
-  keepHeight();
-});
 
 const running = (seconds) => (seconds < 60 ? `${Math.max(0, seconds).toFixed(1)} s` : duration(seconds));
 
@@ -70,6 +62,6 @@ export function tick() {
 }
 
 $('more-problems').onclick = () => {
-  [showsAll, filled] = [!showsAll, -Infinity];
+  showsAll = !showsAll;
   show(overview);
 };

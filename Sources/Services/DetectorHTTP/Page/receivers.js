@@ -1,6 +1,6 @@
-// The receivers of notifications, and how each one fares.
+// The receivers of notifications: how each one fares, and which of them were told of an incident.
 import { time } from './clock.js';
-import { $, badge, counted, element, marked, update } from './dom.js';
+import { $, badge, counted, element, marked, sign, update } from './dom.js';
 
 /**
  * @typedef {object} Receiver
@@ -10,12 +10,44 @@ import { $, badge, counted, element, marked, update } from './dom.js';
  * @property {string} [failure]
  * @property {string} [failing_since]
  * @property {string} [last_sent]
+ * @typedef {{name: string, state: string}} Delivery Of one incident to one receiver.
  */
+
+/** @type {Record<string, string>} The state of a node whose look each state of a delivery borrows. */
+const LOOKS = { delivered: 'up', waiting: 'late', failing: 'down' };
+
+/**
+ * @param {string} look
+ * @param {string} text
+ */
+function plainBadge(look, text) {
+  const result = badge(look, text);
+  result.removeAttribute('title'); // it explains the state of a node
+  return result;
+}
+
+/**
+ * The line that says who was told of an open incident. It is empty if the detector does not know or has no receivers.
+ * While the detector has no receivers at all, the style sheet replaces all lines of the class `untold` with one note.
+ * @param {{receivers?: Delivery[], unselected?: string[], silenced: boolean}} incident
+ * @returns {HTMLElement[]}
+ */
+export function told({ receivers, unselected = [], silenced }) {
+  if (!receivers) return [element('span', { class: 'told untold' })];
+  if (silenced && !receivers.length) return [];
+  if (!receivers.length) return [element('span', { class: 'told untold' }, sign('late'), ' No one was told: no receiver gets this incident.')];
+  const deliveries = receivers.map((delivery) => element('span', {}, 'Alert to ', element('strong', {}, marked(delivery.name)), ' ',
+    plainBadge(LOOKS[delivery.state] ?? 'new', delivery.state), ' '));
+  const lines = [element('span', { class: 'told' }, ...deliveries)];
+  if (!unselected.length) return lines;
+  const others = unselected.length > 1 ? ' and other nodes: no receiver gets them.' : ': no receiver gets this node.';
+  return [...lines, element('span', { class: 'told untold' }, sign('late'), element('span', {}, ' No one was told of ', marked(unselected[0]), others))];
+}
 
 /** @param {Receiver} receiver */
 function state({ failure, last_sent: lastSent }) {
-  if (failure) return badge('down', 'fails');
-  return lastSent ? badge('up', 'works') : badge('new', 'not used yet');
+  if (failure) return plainBadge('down', 'fails');
+  return lastSent ? plainBadge('up', 'works') : plainBadge('new', 'not used yet');
 }
 
 /** @param {Receiver} receiver */
@@ -27,9 +59,7 @@ function facts({ failure, failing_since: since, last_sent: lastSent, pending }) 
 
 /** @param {Receiver} receiver */
 function row(receiver) {
-  const look = state(receiver);
-  look.removeAttribute('title'); // it explains the state of a node
-  return element('li', {}, element('strong', {}, marked(receiver.name)), look, element('span', { class: 'pale' }, ...facts(receiver)));
+  return element('li', {}, element('strong', {}, marked(receiver.name)), state(receiver), element('span', { class: 'pale' }, ...facts(receiver)));
 }
 
 /**
@@ -37,6 +67,7 @@ function row(receiver) {
  * @param {{receivers?: Receiver[]}} overview
  */
 export function show({ receivers = [] }) {
+  document.body.dataset.receivers = receivers.length ? 'some' : 'none';
   const lists = { failing: receivers.filter(({ failure }) => failure), working: receivers.filter(({ failure }) => !failure) };
   for (const [name, list] of Object.entries(lists)) {
     $(`${name}-receivers`).hidden = !list.length;

@@ -12,6 +12,8 @@ import { Search } from './search.js';
  */
 
 const MAX_ROWS = 300;
+/** So many rows fit on the screen of a phone. */
+const MAX_UNFOLDED = 5;
 const MAX_LABEL_NAMES = 50;
 const NO_LABELS = new Map();
 const field = /** @type {HTMLInputElement} */ ($('search'));
@@ -64,7 +66,7 @@ export function open(parameters) {
   apply();
 }
 
-export const { close, hurry, tick } = rows;
+export const { close, hurry, setOverview, tick } = rows;
 
 function showChoices() {
   const names = [...new Set([...labelNames, by])].filter(Boolean).sort();
@@ -134,7 +136,8 @@ function draw() {
   $('no-match').hidden = found.length > 0;
   update($('found'), `${found.length < total ? `${found.length.toLocaleString('en')} of ` : ''}${counted(total, 'node')}`);
   markRange();
-  rows.show({ sections, codes, by, hasRows, address, selection: () => search.selection(found) });
+  const folds = hasRows && !field.value.trim() && found.length > MAX_UNFOLDED;
+  rows.show({ sections, codes, by, hasRows, folds, address, selection: () => search.selection(found) });
   if (!hasRows) fleet.show(sections, codes);
 }
 

@@ -1,7 +1,7 @@
 // The table of the fleet: a row for each group, and below it one for each node, if they are few.
 import { get } from './api.js';
 import { Refresher, availability, bar, coverage, legend, outages, rangeWords, share } from './bars.js';
-import { conditionOf } from './cells.js';
+import { conditionOf, shareOf } from './cells.js';
 import { duration, now } from './clock.js';
 import { $, badge, counted, element, marked, nodeAddress, nodeName, update, updateList } from './dom.js';
 import { literally } from './events.js';
@@ -17,8 +17,11 @@ import { labelTerm } from './search.js';
  * @property {string} codes
  * @property {string} by
  * @property {boolean} hasRows Whether nodes get rows.
+ * @property {boolean} folds Whether a phone shows only the nodes that are down, until the reader unfolds their section.
  * @property {(search: string) => string} address
  * @property {() => import('./search.js').Selection} selection
+ * @typedef {{state: string, since?: string, threshold_seconds?: number, effective_phi?: number}} Level
+ * @typedef {{levels: Record<string, Level>, expected_seconds?: number, lost?: number, runs?: object}} Details Of a node.
  */
 
 /** Above the cells. Each value of a label also costs a request. */
@@ -33,6 +36,10 @@ let view = null;
 let known = { period: null, figures: new Map(), sections: new Map(), nodes: new Map() };
 /** @type {WeakMap<Element, unknown[]>} What each row was drawn from. */
 const drawn = new WeakMap();
+/** @type {Map<string, {phi?: number}>} The worst nodes by name, from the overview. */
+let worstNodes = new Map();
+/** @type {Set<string>} The titles of the sections that the reader has unfolded. */
+const unfolded = new Set();
 
 /** @param {Section} section */
 const troubled = (section) => section.members.reduce((sum, node) => sum + Number('DSH'.includes(view.codes[node.slot])), 0);
@@ -59,14 +66,17 @@ function listed() {
   return view.sections.filter((section) => worst.has(section));
 }
 
-/** @param {{group: string, node: string}[]} list */
+/**
+ * @template {{group: string, node: string}} Item
+ * @param {Item[]} list
+ */
 const byName = (list) => new Map(list.map((each) => [`${each.group}/${each.node}`, each]));
 
 const refresher = new Refresher(async (signal) => {
   const { by, hasRows } = view;
   const { node, label, state, isExact } = view.selection();
   const period = await availability({ node, label, limit: hasRows ? 500 : 0 }, signal);
-  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,since,levels,runs', limit: 1000 }, signal) : { nodes: [] };
+  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,expected_seconds,lost,levels,runs', limit: 1000 }, signal) : { nodes: [] };
   const sections = new Map(isExact && !by ? period.groups.map((group) => [group.group, group]) : []);
   const labelled = isExact && by ? listed().filter(({ value }) => value != null).slice(0, MAX_REQUESTS) : [];
   for (const { title } of labelled) sections.set(title, (await availability({ node, label: [...label, title], limit: 0 }, signal)).total);
@@ -79,6 +89,11 @@ const refresher = new Refresher(async (signal) => {
   show(view);
   return hasRows ? ROWS_MS : CELLS_MS;
 });
+
+/** @param {{nodes: {group: string, node: string, phi?: number}[]}} overview */
+export function setOverview({ nodes }) {
+  worstNodes = byName(nodes);
+}
 
 export const restart = () => refresher.restart(TYPING_MS);
 export const close = () => refresher.stop();
@@ -100,10 +115,84 @@ function isOutdated(part, sources) {
  * @param {Figures} [figures]
  */
 function showFigures({ cells }, figures) {
-  if (!isOutdated(cells[2], [figures])) return;
-  update(cells[2], bar(figures, known.period));
-  update(cells[3], figures ? share(figures) : '');
-  update(cells[4], outages(figures));
+  if (!isOutdated(cells[4], [figures])) return;
+  update(cells[4], bar(figures, known.period));
+  update(cells[5], figures ? share(figures) : '');
+  update(cells[6], outages(figures));
+}
+
+/**
+ * The level that would suspect the node first.
+ * @param {Details} [node]
+ * @returns {Level | undefined}
+ */
+const firstLevel = (node) => Object.values(node?.levels ?? {}).filter((level) => level.threshold_seconds != null)
+  .sort((a, b) => a.threshold_seconds - b.threshold_seconds)[0];
+
+/**
+ * The gauge fills while a node is silent. It is full when the timeout has passed, which is when φ reaches the threshold.
+ * @param {HTMLTableCellElement} cell
+ * @param {string} code The node's character in the cells.
+ * @param {number} [threshold]
+ */
+function showGauge(cell, code, threshold) {
+  if (!isOutdated(cell, [code, threshold])) return;
+  const used = shareOf(code);
+  if (used == null) return update(cell);
+  const words = used < 1 ? `about ${Math.round(100 * used)} % of the timeout used` : 'the timeout has passed';
+  const gauge = element('span', { class: `gauge ${conditionOf(code)}`, role: 'img', 'aria-label': words, title: words });
+  gauge.style.setProperty('--share', String(used));
+  update(cell, gauge, element('span', { class: 'threshold' }, threshold?.toFixed(1) ?? ''));
+}
+
+/**
+ * The shortest and the longest of some durations.
+ * @param {number[]} seconds
+ */
+const span = (seconds) => [...new Set([duration(Math.min(...seconds)), duration(Math.max(...seconds))])].join(' to ');
+
+/**
+ * The timeouts of some nodes, and below them what they mostly depend on.
+ * @param {Member[]} members
+ * @returns {(string | HTMLElement)[]}
+ */
+function timeouts(members) {
+  /** @type {Details[]} */
+  const nodes = members.map(({ name }) => known.nodes.get(name)).filter(firstLevel);
+  if (!nodes.length) return [];
+  const range = span(nodes.map((node) => firstLevel(node).threshold_seconds));
+  const senders = nodes.filter((node) => node.expected_seconds != null && !node.runs);
+  if (!senders.length) return [range];
+  const lost = senders.reduce((sum, node) => sum + (node.lost ?? 0), 0);
+  const rhythm = ` every ${span(senders.map((node) => node.expected_seconds))}${lost ? `, ${lost.toLocaleString('en')} missed` : ''}`;
+  return [range, element('small', { title: 'The interval, and the heartbeats that have not arrived since the start of the node' }, rhythm)];
+}
+
+/**
+ * The text beside the state: the φ of a late node, or how long a suspicion has lasted.
+ * @param {Member} member
+ * @param {string} condition
+ */
+function remark({ name }, condition) {
+  const phi = worstNodes.get(name)?.phi;
+  if (condition === 'late') return phi == null ? '' : ` φ ${phi.toFixed(1)}`;
+  if (!['down', 'suspected'].includes(condition)) return '';
+  /** @type {Level[]} */
+  const levels = Object.values(known.nodes.get(name)?.levels ?? {});
+  const began = Math.min(...levels.filter(({ state }) => state === 'suspected').map(({ since }) => Date.parse(since)));
+  const age = (now() - began) / 1000;
+  return age >= 60 ? ` ${duration(age)}` : '';
+}
+
+/** @param {string} title */
+function foldButton(title) {
+  const button = element('button', { type: 'button', class: 'fold', 'aria-label': `Nodes of ${title}`, 'aria-expanded': unfolded.has(title) });
+  button.onclick = () => {
+    if (!unfolded.delete(title)) unfolded.add(title);
+    button.setAttribute('aria-expanded', unfolded.has(title)); // so `update` keeps this button, and its focus
+    show(view);
+  };
+  return button;
 }
 
 /**
@@ -114,14 +203,17 @@ function showSection(row, section) {
   const { title, value, members } = section;
   const term = view.by ? labelTerm(view.by, value ?? '') : `${literally(title).replace(/\s/g, '?')}/*`;
   const name = value == null ? marked(title) : element('a', { href: view.address(term) }, marked(title));
-  update(row.cells[0], name, ' ', element('span', { class: 'pale' }, counted(members.length, 'node')));
+  update(row.cells[0], view.folds ? foldButton(title) : '', name, ' ', element('span', { class: 'pale' }, counted(members.length, 'node')));
   const counts = new Map();
   for (const node of members) {
     const condition = isUp(node) ? 'up' : conditionOf(view.codes[node.slot]);
     counts.set(condition, (counts.get(condition) ?? 0) + 1);
   }
-  const worst = ['down', 'suspected', 'held', ...(view.hasRows ? [] : ['up', 'new', 'no-timeout', 'paused', 'left'])].find((each) => counts.has(each));
+  const worst = ['down', 'suspected', 'held', 'up', 'new', 'no-timeout', 'paused', 'left'].find((each) => counts.has(each));
   update(row.cells[1], worst ? badge(worst, counts.get(worst)) : '');
+  const codes = members.map(({ slot }) => view.codes[slot]);
+  showGauge(row.cells[2], codes.reduce((nearest, code) => ((shareOf(code) ?? 0) > (shareOf(nearest) ?? 0) ? code : nearest)));
+  update(row.cells[3], ...(view.hasRows ? timeouts(members) : []));
   const figures = known.sections.get(title);
   // The row of a single node says the same, unless others were forgotten.
   showFigures(row, view.hasRows && members.length === 1 && !(figures?.count > 1) ? undefined : figures);
@@ -140,28 +232,32 @@ function showNode(row, member) {
       runs ? element('small', { class: 'pale runs' }, runs) : '');
   }
   const condition = conditionOf(view.codes[member.slot]);
-  if (isOutdated(row.cells[1], [condition, node])) {
-    const timeouts = Object.values(node?.levels ?? {}).map((level) => level.threshold_seconds).filter((seconds) => seconds != null);
-    const isSuspected = Object.values(node?.levels ?? {}).some((level) => level.state === 'suspected');
-    const age = ['down', 'suspected'].includes(condition) && isSuspected && node.since ? (now() - Date.parse(node.since)) / 1000 : 0;
-    update(row.cells[1], badge(condition), age >= 60 ? element('span', { class: 'pale' }, ` ${duration(age)}`) : '');
-    update(row.cells[5], condition === 'no-timeout' ? 'none yet' : timeouts.length ? duration(Math.min(...timeouts)) : '');
+  const words = remark(member, condition);
+  if (isOutdated(row.cells[1], [condition, words])) update(row.cells[1], badge(condition), element('span', { class: 'pale' }, words));
+  showGauge(row.cells[2], view.codes[member.slot], node?.runs ? undefined : firstLevel(node)?.effective_phi);
+  if (isOutdated(row.cells[3], [condition, node])) {
+    update(row.cells[3], ...(condition === 'no-timeout' ? ['none yet'] : timeouts([member])));
   }
   showFigures(row, known.figures.get(member.name));
 }
 
 /** @param {{section?: Section, member?: Member}} item */
 const makeRow = ({ section }) => element('tr', { class: section ? 'section' : 'node' }, element('th', { scope: 'row' }),
-  ...['condition', 'history', 'share', 'outages', 'timeout'].map((name) => element('td', { class: name })));
+  ...['condition', 'phi', 'timeout', 'history', 'share', 'outages'].map((name) => element('td', { class: name })));
 
 /** @param {View} newest */
 export function show(newest) {
   view = newest;
   const sections = downFirst(listed(), ({ members }) => members.some(isDown));
-  /** @type {{section?: Section, member?: Member}[]} */
-  const items = sections.flatMap((section) => [{ section }, ...(view.hasRows ? downFirst(section.members, isDown).map((member) => ({ member })) : [])]);
+  /** @type {{section?: Section, member?: Member, isFolded?: boolean}[]} */
+  const items = sections.flatMap((section) => {
+    const members = view.hasRows ? downFirst(section.members, isDown) : [];
+    const isFolded = view.folds && !unfolded.has(section.title);
+    return [{ section }, ...members.map((member) => ({ member, isFolded: isFolded && !isDown(member) }))];
+  });
   const rows = updateList($('rows').querySelector('tbody'), items, ({ section, member }) => (section ? `/${section.title}` : member.name), makeRow);
   items.forEach(({ section, member }, index) => (section ? showSection(rows[index], section) : showNode(rows[index], member)));
+  items.forEach(({ isFolded = false }, index) => rows[index].classList.toggle('folded', isFolded));
   $('table').hidden = !items.length;
   $('rows').classList.toggle('sections', !view.hasRows);
   update($('name-title'), view.hasRows ? 'Node' : view.by ? 'Label' : 'Group');

@@ -62,7 +62,8 @@ def operator(run):
     nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "abc"]
     expect(page.locator("h1")).to_have_text("All 3 nodes are up")
     nodes[0].send_signal(signal.SIGSTOP)
-    expect(page.locator("#problems")).to_contain_text(re.compile(r"edge/a.*missing.*suspected in [3-8]\d\.\d s"))
+    expect(page.locator("#rows [data-key='edge/a']")).to_contain_text("late")
+    expect(page.locator("#clock")).not_to_be_empty()
     shown = datetime.fromisoformat(page.inner_text("#clock")[:19]).replace(tzinfo=ZoneInfo("Europe/Berlin"))
     assert abs((shown - datetime.now().astimezone()).total_seconds()) < 3700
     times = page.evaluate("import('./page/clock.js').then(clock => ['2025-10-26T00:30Z', '2025-10-26T01:30Z'].map(at => clock.time(at)))")
@@ -72,7 +73,7 @@ def operator(run):
     press(page, "#search", text="edge")
     press(page, "#rows [data-key='edge/b'] a")
     expect(page.locator("#charts svg")).to_have_count(4)
-    expect(page.locator("#lead-charts svg:visible")).to_have_count(2)
+    expect(page.locator("#lead svg:visible")).to_have_count(2)
     expect(page.locator("#charts")).to_be_hidden()
     press(page, "#details summary")
     press(page, "[name=slider]", "ArrowRight")
@@ -171,7 +172,7 @@ def rack(run):
     nodes = [detector.beat(name, "--every=500ms", "--label=rack=2") for name in ("web/b1", "web/b2", "db/b3", "db/b4")]
     page = open_page(run, detector.address)
     calm = expect_headline(page, "ok", "✓", "All 10 nodes are up")
-    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*trusted.*100\s%no suspicion4 h"))
+    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*trusted.*4 h every 1 h.*100\s%no suspicion"))
 
     for node in nodes:
         node.send_signal(signal.SIGSTOP)
@@ -230,7 +231,7 @@ def sizes(run):
 
     detector.announce([f"<b>/{name}" for name in UNUSUAL_NAMES], labels=json.dumps({"zone": '<i>"a\\'}).encode(), interval=86_400)
     expect(page.locator("#rows .node .label")).to_have_text(['zone=<i>"a\\'] * len(UNUSUAL_NAMES))
-    expect(page.locator("#rows [data-key='<b>/null'] .timeout")).to_have_text(re.compile(r"^\d+ d( \d+ h)?$"))
+    expect(page.locator("#rows [data-key='<b>/null'] .timeout")).to_have_text(re.compile(r"^\d+ d( \d+ h)? every 1 d$"))
     detector.announce([f"many/n{number}" for number in range(400)], labels=b'{"zone":"b"}')
     expect(page.locator("#cells")).to_be_visible()
     expect(page.locator("#rows .section .bar")).to_have_count(3)
