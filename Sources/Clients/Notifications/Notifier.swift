@@ -82,7 +82,9 @@ package final class Notifier: Sendable {
     package func addingReceipts(to incidents: [Incident]) -> [Incident] {
         guard !incidents.isEmpty else { return [] }
         let ofSender = inheritance.withLock { shared in
-            if shared.alerts == nil { shared.alerts = try? WireJSON.decode(SharedAlerts.self, from: shared.json) }
+            if shared.alerts == nil, !shared.json.isEmpty {
+                shared.alerts = try? WireJSON.decode(SharedAlerts.self, from: shared.json)
+            }
             return shared.alerts
         }
         return state.withLock { $0.reconciler }.addingReceipts(to: incidents, ofSender: ofSender)

@@ -35,6 +35,8 @@ package struct NameHistory: Hashable, Sendable, Codable {
     /// False if a later version of Phi has written it.
     package var isUnderstood: Bool { version == Self.currentVersion }
 
+    private var urlsByKey: [String: String?] { Dictionary(entries.map { ($0.key, $0.url) }) { first, _ in first } }
+
     /// Gives a name to each URL of a plan that has no stated name, and remembers these names.
     package mutating func name(_ plan: ProbePlan) -> ProbePlan {
         let stated = plan.targets.filter { $0.defaultName == nil }
@@ -68,7 +70,7 @@ package struct NameHistory: Hashable, Sendable, Codable {
 
     /// A stated name is lost to all URLs, unless it only states the default name of its own URL. Each default name has a colon.
     private func reservedEntries(for stated: [ProbeTarget]) -> [Entry] {
-        let owners = Dictionary(entries.map { ($0.key, $0.url) }) { first, _ in first }
+        let owners = urlsByKey
         return stated.filter { $0.identity.name.contains(":") }.map { target in
             let entry = Self.entry(of: target)
             return owners[entry.key] == entry.url ? entry : Entry(group: entry.group, name: entry.name)
@@ -92,7 +94,7 @@ package struct NameHistory: Hashable, Sendable, Codable {
 
     /// Takes over the names of a cluster, and keeps its own where they do not contradict these.
     package mutating func adopt(_ shared: NameHistory) {
-        let ownURLs = Dictionary(entries.map { ($0.key, $0.url) }) { first, _ in first }
+        let ownURLs = urlsByKey
         let renamed = Set(shared.entries.filter { ownURLs[$0.key] != $0.url }.map(\.url))
         var known: Set<String> = []
         let own = entries.map { renamed.contains($0.url) ? Entry(group: $0.group, name: $0.name) : $0 }
@@ -103,7 +105,7 @@ package struct NameHistory: Hashable, Sendable, Codable {
 
     /// Whether each URL of a plan has its name in this history.
     package func hasNames(of plan: ProbePlan) -> Bool {
-        let urls = Dictionary(entries.map { ($0.key, $0.url) }) { first, _ in first }
+        let urls = urlsByKey
         return plan.targets.allSatisfy { $0.defaultName == nil || urls[$0.identity.description] == $0.urlHash }
     }
 }

@@ -1,10 +1,10 @@
 import PhiHeartbeatProtocol
 
-/// Says for an open incident which receivers have been told of it. It is a copy of their ledgers at one moment.
+/// Says for an open incident which receivers have been told of it. It shows their ledgers at one moment.
 struct ReceiptBook {
     private struct Page {
         let name: String
-        let ledger: Ledger
+        let selection: Selection
         /// Detectors of a cluster can have different ids for an incident, but not different topics.
         let states: [Alert.Topic: Incident.Receipt.State]
     }
@@ -24,16 +24,19 @@ struct ReceiptBook {
             let state: Incident.Receipt.State = isDelivered ? .delivered : hasFailed ? .failing : .waiting
             return (Alert.Topic(record.incident), state)
         }
-        // A receiver may have one alert for each group of an incident.
-        let worst = Dictionary(states) { $0 == .delivered || $1 == .failing ? $1 : $0 }
-        pages.append(Page(name: outbox.receiver.name, ledger: outbox.ledger, states: worst))
+        // A receiver may have one alert for each group of an incident. The worst of their states counts.
+        let worst = Dictionary(states) { one, other in
+            if one == .failing || other == .failing { return .failing }
+            return one == .waiting || other == .waiting ? .waiting : .delivered
+        }
+        pages.append(Page(name: outbox.receiver.name, selection: outbox.ledger.selection, states: worst))
     }
 
     func receipts(of open: OpenIncident) -> Receipts {
         let topic = Alert.Topic(open.state.incident)
         return Receipts(
             pages.compactMap { page in
-                let state = page.states[topic] ?? (page.ledger.selection.concerns(open) ? .waiting : nil)
+                let state = page.states[topic] ?? (page.selection.concerns(open) ? .waiting : nil)
                 return state.map { Incident.Receipt(name: page.name, state: $0) }
             })
     }
@@ -41,7 +44,7 @@ struct ReceiptBook {
     /// The first nodes of which no one is told, although a receiver gets other nodes of their incident.
     func unselectedNodes(of open: OpenIncident) -> [String] {
         let members = open.state.members
-        let unselected = pages.reduce(members) { $1.ledger.selection.unselected($0) }
+        let unselected = pages.reduce(members) { $1.selection.unselected($0) }
         guard unselected.count < members.count else { return [] }
         return unselected.prefix(Incident.maxNamedNodes).map(\.identity.description)
     }
