@@ -44,7 +44,7 @@ package struct JobOptions: Hashable, Sendable {
 
     /// The identifier of the run as the detector keeps it: its FNV-1a hash, regardless of case.
     package var runNumber: UInt64? {
-        runID?.lowercased().utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        runID.map { FNV1a.hash(of: $0.lowercased()) }
     }
 
     package mutating func set(_ key: Key, to text: String) throws {

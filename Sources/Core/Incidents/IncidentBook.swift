@@ -142,8 +142,7 @@ struct IncidentBook: Sendable {
         incident.group = subject.group
         incident.node = subject.node?.name
         incident.began = trouble.began
-        // FNV-1a
-        let hash = trouble.origin.name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        let hash = FNV1a.hash(of: trouble.origin.name)
         var random = SplitMix64(seed: hash ^ UInt64(truncatingIfNeeded: trouble.origin.at.unixNanoseconds))
         repeat {
             incident.id = "\(subject.kind.rawValue)-\(NodeKey(rawValue: random.next()))"

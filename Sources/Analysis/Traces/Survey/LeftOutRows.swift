@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// Counts the rows that are no heartbeats: by their reasons, by their fixed words, and failed checks also by their nodes.
 struct LeftOutRows {
     private(set) var counts: [DropReason: Int] = [:]
@@ -44,16 +46,16 @@ struct LeftOutRows {
         }
     }
 
-    /// FNV-1a, over the words without digits.
+    /// Words with digits are left out.
     private static func hashOfFixedWords(in line: UnsafeRawBufferPointer) -> UInt64 {
-        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+        var hash = FNV1a()
         var beforeWord = hash
         var hasDigit = false
         for byte in line.prefix(256) {
             if !byte.isPartOfName, byte < 0x80 { (beforeWord, hasDigit) = (hash, false) }
             if byte.isDecimalDigit { (hash, hasDigit) = (beforeWord, true) }
-            if !hasDigit, byte.isLetter || byte >= 0x80 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+            if !hasDigit, byte.isLetter || byte >= 0x80 { hash.append(byte) }
         }
-        return hash
+        return hash.value
     }
 }

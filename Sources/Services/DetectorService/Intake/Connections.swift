@@ -188,7 +188,7 @@ struct Connections {
 
     /// A prober before version 0.9 declares itself only with its first error, when its connection may have nodes already.
     private mutating func register(_ id: ConnectionID, of sender: Sender, at now: Instant) {
-        if connections[id] == nil { connections[id] = Connection(peer: sender.address.map(Self.number), since: now) }
+        if connections[id] == nil { connections[id] = Connection(peer: sender.address.map(FNV1a.hash), since: now) }
         guard sender.isCarrier, !carriers.contains(id), let connection = connections[id] else { return }
         carriers.add(id, of: carrier(sender), with: connection.nodes, since: connection.since)
     }
@@ -201,11 +201,6 @@ struct Connections {
         for key in connection.nodes { places.remove(key.rawValue) }
         return ClosedConnection(
             nodes: Array(connection.nodes), isShared: connection.isShared, peer: connection.peer)
-    }
-
-    /// A number for an address, equal for equal addresses: FNV-1a.
-    private static func number(of address: String) -> UInt64 {
-        address.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 }
 
