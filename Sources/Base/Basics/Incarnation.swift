@@ -17,8 +17,9 @@ package enum Incarnation {
     /// Whether the two numbers say which start came first.
     package static func areOrdered(_ a: UInt32, _ b: UInt32) -> Bool { !isHash(a) && !isHash(b) }
 
-    /// Whether the first start is known to be earlier than the second one.
-    package static func precedes(_ a: UInt32, _ b: UInt32) -> Bool { a < b && areOrdered(a, b) }
+    /// Whether the first start is known to be earlier than the second one. The incarnation 0 stands for a node that was only
+    /// expected, so it precedes all others.
+    package static func precedes(_ a: UInt32, _ b: UInt32) -> Bool { a < b && (a == 0 || areOrdered(a, b)) }
 }
 
 extension Heartbeat {
