@@ -11,26 +11,28 @@ extension Int {
 }
 
 extension Double {
+    /// The unit in which people read so many seconds. It changes where rounding to three digits would reach the next unit.
+    /// `count` of these units make up `seconds`. Both are whole numbers, because 0.001 has no exact binary form.
+    private var unitOfDuration: (name: String, count: Double, seconds: Double) {
+        switch abs(self) {
+        case ..<0.0009995: ("µs", 1e6, 1)
+        case ..<0.9995: ("ms", 1e3, 1)
+        case ..<599.5: ("s", 1, 1)
+        case ..<35_970: ("min", 1, 60)
+        case ..<862_200: ("h", 1, 3600)
+        default: ("days", 1, 86_400)
+        }
+    }
+
     /// Formats seconds with a suitable unit: `1.56 s`, `250 ms`, `36 h`.
     package var formattedDuration: String {
-        // The unit changes where rounding to three digits would reach the next unit.
-        let (value, unit) =
-            switch abs(self) {
-            case ..<0.0009995: (self * 1e6, "µs")
-            case ..<0.9995: (self * 1e3, "ms")
-            case ..<599.5: (self, "s")
-            case ..<35_970: (self / 60, "min")
-            case ..<862_200: (self / 3600, "h")
-            default: (self / 86_400, "days")
-            }
-        return "\(value.formattedToThreeDigits) \(unit)"
+        let unit = unitOfDuration
+        return "\((self * unit.count / unit.seconds).formattedToThreeDigits) \(unit.name)"
     }
 
     /// As `formattedDuration`, but never less. A timeout that is rounded down may be shorter than the gaps that it has covered.
     package var formattedDurationRoundedUp: String {
-        let unit: Double =
-            self < 0.0009995
-            ? 1e-6 : self < 0.9995 ? 1e-3 : self < 599.5 ? 1 : self < 35_970 ? 60 : self < 862_200 ? 3600 : 86_400
+        let unit = unitOfDuration.seconds / unitOfDuration.count
         let step = unit * (self < 9.995 * unit ? 0.01 : self < 99.95 * unit ? 0.1 : 1)
         // A mean of equal timeouts may be a little above them.
         return ((self / step - 1e-4).rounded(.up) * step).formattedDuration
