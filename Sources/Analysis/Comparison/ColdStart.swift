@@ -144,9 +144,9 @@ package struct ColdStartSample: Sendable {
 
     /// The larger of the median and the mean gap per sequence step, in nanoseconds. It is computed with hindsight.
     private static func interval(_ arrivals: [Arrival]) -> Double {
-        let gaps = arrivals.map { Double($0.gap) / Double($0.step) }.sorted()
+        let gaps = arrivals.map { Double($0.gap) / Double($0.step) }
         let time = arrivals.reduce(0.0) { $0 + Double($1.gap) }
         let steps = arrivals.reduce(0.0) { $0 + Double($1.step) }
-        return max(1, max(gaps.isEmpty ? 0 : gaps[gaps.count / 2], time / max(1, steps)))
+        return max(1, max(gaps.median ?? 0, time / max(1, steps)))
     }
 }

@@ -24,10 +24,7 @@ package struct RecordedArrivals: Sendable {
     private(set) var outages: Set<Int> = []
     package var samples: Int { nodes.reduce(0) { $0 + $1.arrivals } }
     /// Median of the nodes' intervals, in nanoseconds; one second if none is known.
-    var medianInterval: Double {
-        let intervals = nodes.map(\.interval).filter { $0 > 0 }.sorted()
-        return intervals.isEmpty ? 1e9 : intervals[intervals.count / 2]
-    }
+    var medianInterval: Double { nodes.map(\.interval).filter { $0 > 0 }.median ?? 1e9 }
 
     package init(name: String, nodes: [String]) {
         self.name = name

@@ -21,8 +21,7 @@ struct UsualInterval: Sendable {
 
     /// It is 0 without a gap.
     var nanoseconds: Double {
-        guard !stretches.isEmpty else { return 0 }
-        let median = stretches.map(\.interval).sorted()[stretches.count / 2]
+        guard let median = stretches.map(\.interval).median else { return 0 }
         var usual = Stretch()
         for stretch in stretches where median == 0 || stretch.interval <= Self.outage * median {
             usual.time += stretch.time

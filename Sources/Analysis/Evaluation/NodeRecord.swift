@@ -84,7 +84,7 @@ private struct BlockMeans {
     }
 
     /// Nil with fewer than three blocks.
-    var median: Double? { means.count < 3 ? nil : means.sorted()[means.count / 2] }
+    var median: Double? { means.count < 3 ? nil : means.median }
 }
 
 /// Sums over the mistakes of all nodes.

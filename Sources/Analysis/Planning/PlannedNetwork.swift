@@ -27,8 +27,7 @@ package struct PlannedNetwork: Sendable {
     /// The interval of the recorded heartbeats, in nanoseconds: the median over all nodes; nil for a profile.
     package var recordedInterval: Int64? {
         guard case .recorded(let series) = source else { return nil }
-        let intervals = series.map(\.interval).sorted()
-        return intervals[intervals.count / 2]
+        return series.map(\.interval).median
     }
 
     /// How much time of one node the data covers, in seconds. Simulating more of it adds no knowledge.

@@ -82,7 +82,3 @@ package struct FleetPast: Sendable {
         return costs
     }
 }
-
-extension [Double] {
-    var median: Double? { isEmpty ? nil : sorted()[count / 2] }
-}

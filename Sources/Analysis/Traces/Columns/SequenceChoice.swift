@@ -74,7 +74,7 @@ private struct Steps {
 
     /// Whether the number often falls in a row that comes after the usual gap. A restart takes longer, and a late row comes sooner.
     var oftenFallsInTime: Bool {
-        guard let usual = steps.map(\.gap).middleValue else { return false }
+        guard let usual = steps.map(\.gap).median else { return false }
         let falls = steps.count { $0.size < 0 && abs($0.gap - usual) <= usual / 4 }
         return falls >= 3 && falls * 20 > steps.count
     }
@@ -87,7 +87,7 @@ private struct Steps {
         guard steps.count >= 8 else {
             return hint == .plain || (hint == .weak && !name.isRowNumber && rises == steps.count && !ones.isEmpty)
         }
-        guard !countsAllNodes, rises >= 2 * falls, let interval = ones.map(\.gap).middleValue else { return false }
+        guard !countsAllNodes, rises >= 2 * falls, let interval = ones.map(\.gap).median else { return false }
         if hint == .plain { return ones.count * 10 >= rises && rises * 10 >= steps.count }
         // A copy of a heartbeat comes at once, and a loss takes its time.
         let odd = steps.count { step in

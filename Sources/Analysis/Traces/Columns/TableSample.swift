@@ -203,8 +203,6 @@ final class TableSample {
 }
 
 extension Collection where Element: Comparable {
-    var middleValue: Element? { isEmpty ? nil : sorted()[count / 2] }
-
     /// The share of the changes that go in the usual direction, 0.5 ... 1; 1 if there are too few to tell.
     var orderliness: Double {
         var (rises, falls) = (0, 0)

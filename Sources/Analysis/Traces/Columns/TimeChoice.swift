@@ -216,7 +216,7 @@ struct TimeChoice {
         let delays = zip(arrival.rows, sent.rows).compactMap { arrival, sent in
             arrival.flatMap { arrival in sent.map { Double(arrival) - Double($0) } }
         }.sorted()
-        guard let middle = delays.middleValue, abs(middle) < 86_400e9 else { return false }
+        guard let middle = delays.median, abs(middle) < 86_400e9 else { return false }
         return delays.count < 8 || delays[delays.count * 3 / 4] - delays[delays.count / 4] <= arrival.span / 4
     }
 }

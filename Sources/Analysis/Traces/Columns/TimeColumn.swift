@@ -150,7 +150,7 @@ struct TimeColumn {
 
     /// Whether the times are instants, and not counted from some start.
     func isAbsolute(_ times: [Int64]) -> Bool {
-        unit == nil || times.middleValue.map { Self.since1970.contains($0 / 1_000_000_000) } ?? false
+        unit == nil || times.median.map { Self.since1970.contains($0 / 1_000_000_000) } ?? false
     }
 
     /// Give it the rows in the order of the file.
@@ -238,7 +238,7 @@ struct TimeColumn {
 
     private mutating func chooseUnit(_ cells: TableSample.Column, _ style: NumberStyle) -> Form {
         let wholes = cells.map { style.parse($0) { $0.scaled(by: 0) }.flatMap(\.self) }.compactMap(\.self).sorted()
-        guard let middle = wholes.middleValue else { return .number(style, .seconds) }
+        guard let middle = wholes.median else { return .number(style, .seconds) }
         // A counter since a start may pass through these values, but it does not stay near them.
         let isNarrow = wholes[wholes.count / 10] > middle / 10 * 8
         if isNarrow, let unit = Self.unitSince1970(of: middle) { return .number(style, unit) }
@@ -270,7 +270,7 @@ struct TimeColumn {
         let hasFineDigits = numbers.contains { $0.value % 10_000_000 != 0 }
         if tolerance < 0.1, hasFineDigits, whole == numbers.count { return true }
         let values = numbers.map { Double($0.value) / 1e11 }.sorted()
-        guard let step = zip(values.dropFirst(), values).map(-).middleValue, step < 0.1, hasFineDigits else {
+        guard let step = zip(values.dropFirst(), values).map(-).median, step < 0.1, hasFineDigits else {
             return false
         }
         let areDays = step < 0.001

@@ -51,7 +51,7 @@ struct JSONLines: LineFormat {
         }
         let found = columns.first { column in
             let lengths = rows.map { $0[column] }
-            return lengths.middleValue ?? 0 >= 5 && Set(lengths).count >= 3
+            return lengths.median ?? 0 >= 5 && Set(lengths).count >= 3
         }
         return found.map { Array(fields.names[$0].utf8) }
     }

@@ -73,7 +73,7 @@ struct LogLines: LineFormat {
 
     /// Rows of a table have equally many words, and no levels.
     private static func areMessages(_ rows: [Look]) -> Bool {
-        let usual = rows.map(\.words).middleValue
+        let usual = rows.map(\.words).median
         return rows.count { $0.words == usual } * 10 < rows.count * 9 || rows.count(where: \.isLikeLog) * 2 > rows.count
     }
 

@@ -89,6 +89,6 @@ struct MessageKind {
         guard abs(count - other.count) <= cadence.nodes.count else { return false }
         let theirs = other.timesOfAllNodes
         let distances = cadence.nodes.values.flatMap(\.times).map(theirs.distances).map { min($0.before, $0.after) }
-        return distances.middleValue.map { $0 <= cadence.interval / 10 } ?? false
+        return distances.median.map { $0 <= cadence.interval / 10 } ?? false
     }
 }

@@ -16,7 +16,7 @@ struct Cadence {
 
         init(_ times: [Double]) {
             let gaps = zip(times.dropFirst(), times).map(-)
-            let interval = gaps.middleValue ?? 0
+            let interval = gaps.median ?? 0
             let near = zip(gaps, [0] + gaps).count { gap, before in
                 isSteady(gap, beside: interval) || isSteady(gap, beside: before)
             }
@@ -70,7 +70,7 @@ struct Cadence {
     var isRegular: Bool { Self.isRegular(Array(nodes.values)) }
     var regularNodes: Int { nodes.values.count { Self.isRegular([$0]) } }
     /// That of the median node, in seconds.
-    var interval: Double { nodes.values.filter { $0.times.count > 1 }.map(\.interval).middleValue ?? 0 }
+    var interval: Double { nodes.values.filter { $0.times.count > 1 }.map(\.interval).median ?? 0 }
 
     /// Whether the nodes besides the busiest one are regular too, and send while others do. The states of one node follow each other.
     var hasConcurrentNodes: Bool {

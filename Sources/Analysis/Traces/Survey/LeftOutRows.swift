@@ -18,7 +18,7 @@ struct LeftOutRows {
         counts[reason, default: 0] += 1
         guard let fields else { return }
         if kinds.count == Self.maxKinds {
-            let rare = kinds.values.map(\.rows).middleValue ?? 0
+            let rare = kinds.values.map(\.rows).median ?? 0
             kinds = kinds.filter { $0.value.rows > rare }
         }
         let key = Self.hashOfFixedWords(in: fields.line) &+ UInt64(truncatingIfNeeded: reason.hashValue)

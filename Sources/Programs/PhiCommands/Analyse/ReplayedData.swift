@@ -39,10 +39,7 @@ struct ReplayedData {
     }
 
     /// The median over the nodes, in seconds.
-    func median(of gap: (NodePace) -> Double?) -> Double? {
-        let gaps = nodes.compactMap(gap).sorted()
-        return gaps.isEmpty ? nil : gaps[gaps.count / 2]
-    }
+    func median(of gap: (NodePace) -> Double?) -> Double? { nodes.compactMap(gap).median }
 
     /// If there are many, those come first whose longest gaps are the most unusual.
     private func heard(atMost limit: Int) -> [NodePace] {

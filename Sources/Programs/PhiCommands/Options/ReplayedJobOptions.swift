@@ -34,12 +34,11 @@ struct ReplayedJobOptions: ParsableArguments {
     /// What the user should know about the nodes at the end of a replay.
     func notes(about nodes: [NodeStatus]) -> [String] {
         guard isJob else {
-            let intervals = nodes.compactMap(\.expected).sorted()
-            guard !intervals.isEmpty, intervals[intervals.count / 2] > Self.longestIntervalOfNodes.nanoseconds else {
+            guard let interval = nodes.compactMap(\.expected).median, interval > Self.longestIntervalOfNodes.nanoseconds else {
                 return []
             }
             return [
-                "the heartbeats are about \(intervals[intervals.count / 2].seconds.formattedDuration) apart: if they are the runs "
+                "the heartbeats are about \(interval.seconds.formattedDuration) apart: if they are the runs "
                     + "of a job, add --job, because 'phi detect' has other rules for jobs"
             ]
         }

@@ -24,8 +24,5 @@ package struct RecentGaps: Hashable, Sendable {
     }
 
     /// The median magnitude of the deviations, in seconds, which a lost heartbeat does not change; nil without gaps.
-    package var jitter: Double? {
-        let magnitudes = deviations.map(abs).sorted()
-        return magnitudes.isEmpty ? nil : magnitudes[magnitudes.count / 2]
-    }
+    package var jitter: Double? { deviations.map(abs).median }
 }
