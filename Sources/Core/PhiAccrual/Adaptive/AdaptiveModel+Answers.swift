@@ -27,12 +27,14 @@ extension AdaptiveModel {
     }
 
     package func timeout(under rule: TimeoutRule, in level: AdaptiveLevel) -> Nanoseconds? { level.timeout }
+    package static func basis(of level: AdaptiveLevel) -> TimeoutBasis { level.basis }
     package static func isBudgetInfeasible(in level: AdaptiveLevel) -> Bool { level.controller.isInfeasible }
 
-    package func grounds(ofLevel level: Int, under rules: Span<TimeoutRule>, in state: AdaptiveLevel) -> TimeoutGrounds
+    package func limits(ofLevel level: Int, under rules: Span<TimeoutRule>, in state: AdaptiveLevel) -> TimeoutLimits
     {
-        TimeoutGrounds(
-            basis: state.basis, maximum: maximumTimeout(atLevel: level, under: rules),
+        TimeoutLimits(
+            interval: pace.isKnown ? bounds.interval(under: rules[level]).wholeNanoseconds : nil,
+            maximum: maximumTimeout(atLevel: level, under: rules),
             provisionalBudget: provisionalBudget(of: rules[level], in: state))
     }
 
@@ -40,10 +42,6 @@ extension AdaptiveModel {
         -> AdaptiveNode?
     {
         AdaptiveNode(model: self, rules: rules(), levels: levels())
-    }
-
-    package func intervalOfBounds(under rule: TimeoutRule) -> Nanoseconds? {
-        pace.isKnown ? bounds.interval(under: rule).wholeNanoseconds : nil
     }
 
     package func maximumTimeout(atLevel level: Int, under rules: Span<TimeoutRule>) -> Nanoseconds? {

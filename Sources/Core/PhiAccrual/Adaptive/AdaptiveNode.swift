@@ -4,9 +4,6 @@ package struct AdaptiveNode: Sendable {
     let rules: [TimeoutRule]
     let levels: [AdaptiveLevel]
 
-    /// The interval in which the bounds of a level's policy are counted; nil while it is unknown.
-    func intervalOfBounds(atLevel level: Int) -> Nanoseconds? { model.intervalOfBounds(under: rules[level]) }
-
     /// What is possible instead of an infeasible budget; nil for a level without a budget.
     func shortfall(atLevel level: Int) -> BudgetShortfall? {
         let maximum = model.maximumTimeout(atLevel: level, under: rules.span)

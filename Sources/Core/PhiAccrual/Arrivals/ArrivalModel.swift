@@ -59,8 +59,10 @@ package protocol ArrivalModel: Sendable {
     /// Time from the last arrival to the suspicion; negative if the node should have been suspected before that arrival.
     /// Nil while the interval is not known.
     func timeout(under rule: LevelRule, in levelState: LevelState) -> Nanoseconds?
+    /// What has decided that timeout.
+    static func basis(of levelState: LevelState) -> TimeoutBasis
     /// - Parameter rules: Those of all levels of the node.
-    func grounds(ofLevel level: Int, under rules: Span<LevelRule>, in levelState: LevelState) -> TimeoutGrounds
+    func limits(ofLevel level: Int, under rules: Span<LevelRule>, in levelState: LevelState) -> TimeoutLimits
     /// Whether a budget has been infeasible for long enough. Called for each heartbeat.
     static func isBudgetInfeasible(in levelState: LevelState) -> Bool
     /// The model together with its levels; nil for a baseline.

@@ -28,10 +28,11 @@ extension BaselineModel {
     ) {}
 
     package func timeout(under rule: LevelRule, in levelState: NoLevelState) -> Nanoseconds? { timeout(under: rule) }
-    package func grounds(ofLevel level: Int, under rules: Span<LevelRule>, in levelState: NoLevelState)
-        -> TimeoutGrounds
+    package static func basis(of levelState: NoLevelState) -> TimeoutBasis { .rule }
+    package func limits(ofLevel level: Int, under rules: Span<LevelRule>, in levelState: NoLevelState)
+        -> TimeoutLimits
     {
-        TimeoutGrounds(basis: .rule, maximum: nil, provisionalBudget: nil)
+        TimeoutLimits(interval: nil, maximum: nil, provisionalBudget: nil)
     }
     package static func isBudgetInfeasible(in levelState: NoLevelState) -> Bool { false }
     package func adaptiveNode(rules: @autoclosure () -> [LevelRule], levels: @autoclosure () -> [NoLevelState])

@@ -25,7 +25,7 @@ extension Detector {
         replayed.deadline = clocks.shownDeadline(slot, level, in: nodes)
         // The grounds take long, and only a node without an announcement has such an allowance.
         if heartbeat.announcedInterval == 0, nodes.models.history(slot).samples < Contract.trialGaps {
-            replayed.isStarting = nodes.grounds(slot, level).basis == .start
+            replayed.isStarting = nodes.basis(slot, level) == .start
         }
         return replayed
     }

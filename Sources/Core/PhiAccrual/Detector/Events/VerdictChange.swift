@@ -47,7 +47,7 @@ struct VerdictChange {
         evidence.samples = nodes.models.history(slot).samples
         evidence.timeout = nodes.timeout(slot, level)
         evidence.thresholdPhi = nodes.thresholdPhi(slot, level)
-        evidence.timeoutBasis = nodes.grounds(slot, level).basis
+        evidence.timeoutBasis = nodes.basis(slot, level)
         evidence.provisionalBudget = nodes.provisionalBudget(slot, level)
         if to == .suspected {
             let silence = clocks[slot]

@@ -49,7 +49,7 @@ struct SilentFleet {
     func isClosingDecisive(_ slot: Int) -> Bool { clocks.deadline(slot, 0, in: nodes)?.cause == .connectionClosed }
 
     /// Whether the node delivers only a small part of its heartbeats. Its silences are its own, even if its neighbours share them.
-    func fallsShort(_ slot: Int) -> Bool { nodes.grounds(slot, 0).basis == .shortfall }
+    func fallsShort(_ slot: Int) -> Bool { nodes.basis(slot, 0) == .shortfall }
 
     /// Whether the node's own closed connection explains its silence. Within the first second, other connections may
     /// still close for the same reason.

@@ -23,7 +23,7 @@ package struct Inspector {
                 nodes.decisivePolicy(slot, level).origin,
                 NodeTimeout(
                     timeout: timeout, interval: nodes[slot].expectedGap,
-                    basis: nodes.grounds(slot, level).basis,
+                    basis: nodes.basis(slot, level),
                     isThatOfLevelBefore: level > 0 && timeout != nil && timeout == nodes.timeout(slot, level - 1),
                     isProvisional: nodes.provisionalBudget(slot, level) != nil,
                     thresholdPhi: nodes.thresholdPhi(slot, level))
@@ -67,7 +67,7 @@ package struct Inspector {
     package func timing(of key: NodeKey, level: Int) -> (node: NodeIdentity, timeout: Int64, interval: Int64)? {
         guard let slot = nodes.slot(of: key), let node = nodes.coldStates[slot].identity,
             nodes.decisivePolicy(slot, level).origin.source != .job, let timeout = nodes.timeout(slot, level),
-            let interval = nodes.adaptiveNode(slot)?.intervalOfBounds(atLevel: level) ?? nodes[slot].expectedGap
+            let interval = nodes.limits(slot, level).interval ?? nodes[slot].expectedGap
         else { return nil }
         return (node, timeout, interval)
     }
@@ -87,7 +87,7 @@ package struct Inspector {
 
     /// What has decided the node's timeout at a level.
     package func basis(of key: NodeKey, level: Int) -> TimeoutBasis? {
-        nodes.slot(of: key).map { nodes.grounds($0, level).basis }
+        nodes.slot(of: key).map { nodes.basis($0, level) }
     }
 
     /// The changes of pace, the phases, and the recurring stalls that were learned of the node.

@@ -26,8 +26,9 @@ extension CompiledTable {
 
     func outlook(at place: ModelPlace) -> Outlook { table.outlook(at: place) }
     func timeout(ofLevel level: Int, at place: ModelPlace) -> Nanoseconds? { table.timeout(ofLevel: level, at: place) }
-    func grounds(ofLevel level: Int, at place: ModelPlace) -> TimeoutGrounds {
-        table.grounds(ofLevel: level, at: place)
+    func basis(ofLevel level: Int, at place: ModelPlace) -> TimeoutBasis { table.basis(ofLevel: level, at: place) }
+    func limits(ofLevel level: Int, at place: ModelPlace) -> TimeoutLimits {
+        table.limits(ofLevel: level, at: place)
     }
     func history(_ slot: Int) -> (samples: Int, latenessOfLast: Nanoseconds) { table.history(slot) }
     func phi(_ slot: Int, after silence: Nanoseconds) -> Double? { table.phi(slot, after: silence) }

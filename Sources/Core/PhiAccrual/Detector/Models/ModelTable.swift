@@ -142,9 +142,11 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         return models[place.slot].timeout(under: rules[Int(place.plan), level], in: levels[place.slot, level])
     }
 
-    func grounds(ofLevel level: Int, at place: ModelPlace) -> TimeoutGrounds {
+    func basis(ofLevel level: Int, at place: ModelPlace) -> TimeoutBasis { Model.basis(of: levels[place.slot, level]) }
+
+    func limits(ofLevel level: Int, at place: ModelPlace) -> TimeoutLimits {
         rules.withRow(Int(place.plan)) { rules in
-            models[place.slot].grounds(ofLevel: level, under: rules, in: levels[place.slot, level])
+            models[place.slot].limits(ofLevel: level, under: rules, in: levels[place.slot, level])
         }
     }
 

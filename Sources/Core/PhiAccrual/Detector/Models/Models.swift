@@ -28,7 +28,9 @@ package protocol Models: Sendable {
     func outlook(at place: ModelPlace) -> Outlook
     /// Nil while the node's interval is unknown.
     func timeout(ofLevel level: Int, at place: ModelPlace) -> Nanoseconds?
-    func grounds(ofLevel level: Int, at place: ModelPlace) -> TimeoutGrounds
+    /// What has decided that timeout.
+    func basis(ofLevel level: Int, at place: ModelPlace) -> TimeoutBasis
+    func limits(ofLevel level: Int, at place: ModelPlace) -> TimeoutLimits
     /// The properties of `ArrivalModel` with the same names.
     func history(_ slot: Int) -> (samples: Int, latenessOfLast: Nanoseconds)
     func phi(_ slot: Int, after silence: Nanoseconds) -> Double?
@@ -84,9 +86,10 @@ package struct Outlook: Hashable, Sendable {
     let infeasibleLevels: UInt8
 }
 
-/// What has shaped the timeout of a level.
-package struct TimeoutGrounds: Sendable {
-    let basis: TimeoutBasis
+/// What limits the timeout of a level. It is derived from the policies at each call.
+package struct TimeoutLimits: Sendable {
+    /// The interval in which the bounds of the level's policy are counted; nil while it is unknown, and for a baseline.
+    let interval: Nanoseconds?
     /// The longest timeout that the node's policies allow; nil without a maximum.
     let maximum: Nanoseconds?
     /// Nil unless the node is young.

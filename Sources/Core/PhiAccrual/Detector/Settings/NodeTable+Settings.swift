@@ -37,7 +37,8 @@ extension NodeTable {
         models.timeout(ofLevel: level, at: place(of: slot))
     }
 
-    func grounds(_ slot: Int, _ level: Int) -> TimeoutGrounds { models.grounds(ofLevel: level, at: place(of: slot)) }
+    func basis(_ slot: Int, _ level: Int) -> TimeoutBasis { models.basis(ofLevel: level, at: place(of: slot)) }
+    func limits(_ slot: Int, _ level: Int) -> TimeoutLimits { models.limits(ofLevel: level, at: place(of: slot)) }
     func outlook(_ slot: Int) -> Outlook { models.outlook(at: place(of: slot)) }
     /// Nil for a baseline.
     func adaptiveNode(_ slot: Int) -> AdaptiveNode? { models.adaptiveNode(at: place(of: slot)) }
@@ -50,6 +51,6 @@ extension NodeTable {
 
     func provisionalBudget(_ slot: Int, _ level: Int) -> ProvisionalBudget? {
         if hasRuleOfJob(slot, level) { return nil }
-        return grounds(slot, level).provisionalBudget
+        return limits(slot, level).provisionalBudget
     }
 }

@@ -60,7 +60,7 @@ struct SilenceClocks: Sendable {
             expiry = grace.end
             cause = .connectionClosed
         } else if let grace = silence.grace, level > 0 {
-            let latest = silence.allowanceStart + .nanoseconds(nodes.grounds(slot, level).maximum ?? .max)
+            let latest = silence.allowanceStart + .nanoseconds(nodes.limits(slot, level).maximum ?? .max)
             expiry = max(limit, min(grace.end + grace.length, latest))
         }
         // After a restart of the detector, the clock reads zero when the node has had time to reconnect.
