@@ -18,7 +18,7 @@ struct SavedNode {
         writer.write(nodes[slot])
         writer.write(nodes.coldStates[slot])
         writer.write(clocks.stored(slot))
-        nodes.models.write(at: nodes.place(of: slot), to: &writer)
+        nodes.writeModel(slot, to: &writer)
     }
 
     /// Reads all that precedes the model.

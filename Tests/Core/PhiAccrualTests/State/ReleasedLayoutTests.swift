@@ -178,7 +178,7 @@ private struct ReleasedDetector {
             writer.write(detector.nodes[slot].sequence)
             writer.write(detector.nodes[slot].announcedInterval)
             writer.write(detector.nodes.coldStates[slot].life)
-            detector.nodes.models.write(at: detector.nodes.place(of: slot), to: &writer)
+            detector.nodes.writeModel(slot, to: &writer)
         }
     }
 }

@@ -21,7 +21,7 @@ struct JobTimeout {
         func timeoutOfPolicy(_ level: Int) -> Int64? {
             nodes.timeoutOfPolicy(slot, level)?.addingSaturated(job.postponement)
         }
-        let policies = nodes.settings.plans.effectivePolicies[Int(nodes[slot].plan)]
+        let policies = nodes.effectivePolicies(slot)
         let terms = job.terms
         let hasOwnInterval = job.announcesInterval || terms.every != nodes.rules(slot).interval
         let isInLimitedRun = terms.maxDuration != nil && job.hasBegunDueRun

@@ -10,8 +10,6 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
     private var models: [Model] = []
     /// A row for each slot.
     private var levels: LevelTable<Model.LevelState>
-    /// By plan. Only stored nodes need the policies themselves.
-    private var policies: [[Policy]] = []
     /// A row for each plan.
     private var rules: LevelTable<Model.LevelRule>
     /// By the number of the group.
@@ -84,10 +82,8 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         precondition(policies.count == levelCount, "a plan has one policy for each level")
         let row = Model.levelRules(for: policies)
         if plan == rules.rowCount {
-            self.policies.append(policies)
             rules.appendRow { row[$0] }
         } else {
-            self.policies[plan] = policies
             rules.setRow(plan) { row[$0] }
         }
     }
@@ -166,15 +162,15 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
 
     // MARK: Stored state
 
-    func write(at place: ModelPlace, to writer: inout BinaryWriter) {
+    func write(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], to writer: inout BinaryWriter) {
         models[place.slot].write(to: &writer)
         for level in 0..<levelCount {
-            writer.write(policies[Int(place.plan)][level])
+            writer.write(policies[level].policy)
             writer.write(levels[place.slot, level])
         }
     }
 
-    mutating func read(at place: ModelPlace, from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
+    mutating func read(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
         let model = try Model(parameters, from: &reader)
         var states = (0..<levelCount).map { initialState(ofLevel: $0, at: place) }
         var stored = StoredLevels()
@@ -183,7 +179,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
             let policy: Policy = try reader.state()
             let state: Model.LevelState = try reader.state()
             stored.count += 1
-            guard policy == policies[Int(place.plan)][level] else { continue }
+            guard policy == policies[level].policy else { continue }
             states[level] = state
             stored.kept |= 1 << UInt8(level)
         }

@@ -292,9 +292,13 @@ struct NodeTable: Sendable {
     /// Adds the next slot of a checkpoint, which is free.
     mutating func restoreVacantSlot() { fill(slots.count, with: Self.noNode, NodeColdState()) }
 
+    func writeModel(_ slot: Int, to writer: inout BinaryWriter) {
+        models.write(at: place(of: slot), under: effectivePolicies(slot), to: &writer)
+    }
+
     /// The same as `Models.read`.
     mutating func readModel(_ slot: Int, from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
-        let levels = try models.read(at: place(of: slot), from: &reader)
+        let levels = try models.read(at: place(of: slot), under: effectivePolicies(slot), from: &reader)
         records[slot].expectedGap = outlook(slot).expectedGap
         return levels
     }

@@ -18,9 +18,12 @@ extension NodeTable {
         return rules(slot).joinWithin(forInterval: isHeard ? self[slot].expectedGap : nil).map { .nanoseconds($0) }
     }
 
-    func effectivePolicy(_ slot: Int, _ level: Int) -> PolicyTable.EffectivePolicy {
-        settings.plans.effectivePolicies[Int(self[slot].plan)][level]
+    /// By level.
+    func effectivePolicies(_ slot: Int) -> [PolicyTable.EffectivePolicy] {
+        settings.plans.effectivePolicies[Int(self[slot].plan)]
     }
+
+    func effectivePolicy(_ slot: Int, _ level: Int) -> PolicyTable.EffectivePolicy { effectivePolicies(slot)[level] }
 
     /// The policy that gives the node its timeout, as events and answers name it.
     func decisivePolicy(_ slot: Int, _ level: Int) -> PolicyTable.EffectivePolicy {

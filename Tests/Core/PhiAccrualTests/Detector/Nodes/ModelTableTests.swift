@@ -115,7 +115,7 @@ private struct Twins<Parameters: DetectorParameters> {
     /// Truncated bytes change nothing, and whole ones bring back what was forgotten.
     private mutating func readAgain(_ slot: Int) throws {
         var writer = BinaryWriter()
-        table.models.write(at: table.place(of: slot), to: &writer)
+        table.writeModel(slot, to: &writer)
         var truncated = BinaryReader(Array(writer.bytes.dropLast()))
         let levels = try? table.readModel(slot, from: &truncated)
         #expect(levels == nil)
