@@ -83,10 +83,19 @@ enum StallPattern {
     /// - Parameter stalls: In the order of time.
     private static func isGrowing(_ stalls: [Stall]) -> Bool {
         guard stalls.count > repeats, let first = stalls.first, let last = stalls.last else { return false }
-        let lateFrom = min(last.start - 0.4 * (last.start - first.start), stalls[stalls.count - repeats].start)
-        let longest = stalls.sorted { $0.length > $1.length }.prefix(max(repeats, stalls.count / 12))
-        guard longest.allSatisfy({ $0.start >= lateFrom }) else { return false }
-        let earlier = stalls.prefix(stalls.count / 3).filter { $0.start < lateFrom }.map(\.length)
-        return longest.map(\.length).median ?? 0 > tolerance * (earlier.median ?? .infinity)
+        // The late part is the last two fifths of the time, but has at least the last few stalls.
+        let startOfLastFifths = last.start - 0.4 * (last.start - first.start)
+        let startOfLastFew = stalls[stalls.count - repeats].start
+        let startOfLatePart = min(startOfLastFifths, startOfLastFew)
+
+        let countOfLongest = max(repeats, stalls.count / 12)
+        let longest = stalls.sorted { $0.length > $1.length }.prefix(countOfLongest)
+        guard longest.allSatisfy({ $0.start >= startOfLatePart }) else { return false }
+
+        let early = stalls.prefix(stalls.count / 3).filter { $0.start < startOfLatePart }
+        guard let earlyLength = early.map(\.length).median, let lateLength = longest.map(\.length).median else {
+            return false
+        }
+        return lateLength > tolerance * earlyLength
     }
 }

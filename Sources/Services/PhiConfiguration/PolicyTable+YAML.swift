@@ -6,28 +6,41 @@ extension PolicyTable {
     /// - Parameter isShown: Selects the groups and the nodes.
     package func yaml(where isShown: (PolicyScope) -> Bool = { _ in true }) -> [String] {
         var lines = isShown(.everyone) ? yamlOfLevels : []
-        var section = ""
-        var previous = PolicyScope.everyone
-        // What a reader of the lines so far would have.
-        var read = PolicyTable(
-            levels: levels.indices.map { level(at: $0, with: effectivePolicy(nil, level: $0).policy) })
-        for scope in entries.map(\.origin.scope) where scope != previous {
-            previous = scope
-            var own: [String] = []
-            for level in levels.indices where effectivePolicy(within: scope, level: level).origin.scope == scope {
-                let edit = read.edit(closestTo: self, for: scope, level: level)
-                read.set(
-                    try? edit.applied(in: read, to: scope, level: level), level: level, from: Origin(.file, for: scope))
-                own.append("      \(levels[level].name.asYAML): \(edit.description.asYAML)")
-            }
-            guard isShown(scope) else { continue }
+        var lastHeading: String?
+        for (scope, settings) in settingsOfScopes where isShown(scope) {
             let (heading, name) =
                 if case .group(let name) = scope { ("groups:", name) } else { ("nodes:", scope.description) }
-            if heading != section { lines.append(heading) }
-            section = heading
-            lines += ["  \(name.asYAML):", "    levels:"] + own
+            if heading != lastHeading { lines.append(heading) }
+            lastHeading = heading
+            lines += ["  \(name.asYAML):", "    levels:"]
+            lines += settings.map { "      \($0)" }
         }
         return lines
+    }
+
+    /// The groups and nodes that have policies of their own, each with a line `LEVEL: SETTING` for these levels.
+    ///
+    /// A setting states only how it differs from what the scope would inherit. So it is derived from a table that has the settings before
+    /// it, as the reader of the configuration would.
+    private var settingsOfScopes: [(scope: PolicyScope, settings: [String])] {
+        let globalLevels = levels.indices.map { level(at: $0, with: effectivePolicy(nil, level: $0).policy) }
+        var readSoFar = PolicyTable(levels: globalLevels)
+        return scopesWithPolicies.map { scope in
+            let ownLevels = levels.indices.filter { effectivePolicy(within: scope, level: $0).origin.scope == scope }
+            let settings = ownLevels.map { level in
+                let edit = readSoFar.edit(closestTo: self, for: scope, level: level)
+                let policy = try? edit.applied(in: readSoFar, to: scope, level: level)
+                readSoFar.set(policy, level: level, from: Origin(.file, for: scope))
+                return "\(levels[level].name.asYAML): \(edit.description.asYAML)"
+            }
+            return (scope, settings)
+        }
+    }
+
+    /// Groups come before nodes.
+    private var scopesWithPolicies: [PolicyScope] {
+        var known: Set<PolicyScope> = [.everyone]
+        return entries.map(\.origin.scope).filter { known.insert($0).inserted }
     }
 
     private var yamlOfLevels: [String] {
