@@ -153,19 +153,41 @@ extension ProbeTarget {
         return fingerprint([identity.group, check.url(at: host)])
     }
 
-    /// It leaves out what may be a short password, which could be guessed from a hash.
     fileprivate var settingsHash: String {
         var parts = ["\(probe.period.nanoseconds)", "\(probe.timeout.nanoseconds)", "\(probe.failureThreshold)"]
         parts += labels.map { "\($0.key)=\($0.value)" }.sorted()
-        switch probe.check {
+        switch probe.withoutLogin.check {
         case .http(let check):
             parts += [check.expect, check.credentials?.user ?? "", "\(check.verifies)", check.caFile ?? ""]
             parts += [check.redirects.notation ?? ""] + (check.statuses ?? []).map { "\($0)" }
-            parts += check.headers.map { $0.name.lowercased() == "authorization" ? $0.name : "\($0.name):\($0.value)" }
+            parts += check.headers.map { "\($0.name):\($0.value)" }
         case .tcp(let check): parts.append(check.expect)
         case .grpc, .exec: break
         }
         return String(fingerprint(parts).prefix(8))
+    }
+}
+
+extension ProbeTarget {
+    /// Equal for targets that are probed in the same way. The detectors of a cluster compare it.
+    package var digest: String {
+        let labels = labels.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value] }
+        let probes = [probe, startup].compactMap(\.self).map { "\($0.withoutLogin)" }
+        return String(fingerprint([host] + probes + labels).prefix(8))
+    }
+}
+
+extension Probe {
+    /// What may be hashed for others to see. A short password could be guessed from a hash.
+    fileprivate var withoutLogin: Probe {
+        guard case .http(var request) = check else { return self }
+        request.credentials?.password = ""
+        for index in request.headers.indices where request.headers[index].name.lowercased() == "authorization" {
+            request.headers[index].value = ""
+        }
+        var probe = self
+        probe.check = .http(request)
+        return probe
     }
 }
 

@@ -139,6 +139,18 @@ struct `The default name of a URL` {
         #expect(try names([.init(url: "http://a/t"), .init(url: "http://a/s")], &history) == ["a:80.t", "a:80.s"])
     }
 
+    @Test func `the digest of a target depends on its headers, but not on a login`() throws {
+        func digest(header: String, _ value: String) throws -> String {
+            var target = try ProbeTarget(url: "http://a/", group: "probes")
+            guard case .http(var check) = target.probe.check else { return "" }
+            check.headers = [HTTPCheck.Header(name: header, value: value)]
+            target.probe.check = .http(check)
+            return target.digest
+        }
+        #expect(try digest(header: "Accept", "a") != digest(header: "Accept", "b"))
+        #expect(try digest(header: "Authorization", "a") == digest(header: "Authorization", "b"))
+    }
+
     @Test func `is stored without its URL`() throws {
         var history = NameHistory()
         _ = try names([.init(url: "http://me:secret@a/?key=secret")], &history)

@@ -1,5 +1,4 @@
 import PhiDetectorService
-import PhiDurableFiles
 import PhiProbes
 import Synchronization
 
@@ -29,13 +28,5 @@ extension TargetList {
         // The answers of DNS may differ for a while, so only the question is compared.
         let discoveries = plan.discoveries.map { ("\($0.query.name) for \($0.template.identity)", $0.template.digest) }
         self.init(Dictionary(targets + discoveries) { first, _ in first })
-    }
-}
-
-extension ProbeTarget {
-    fileprivate var digest: String {
-        let labels = labels.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value] }
-        let probes = [probe, startup].compactMap(\.self).map { "\($0)" }
-        return String(fingerprint([host] + probes + labels).prefix(8))
     }
 }
