@@ -162,7 +162,7 @@ let services: [Target] = [
             "PhiAccrual", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation", "PhiEventLoop",
             "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
             "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiStateStore", "PhiTuning", "PhiZeroMQ", .deque,
-            .heap, .logging, .serviceLifecycle,
+            .heap, .logging, .ordered, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiDetectorHTTP",

@@ -1,3 +1,4 @@
+import OrderedCollections
 import PhiAccrual
 import PhiHeartbeatProtocol
 import PhiPlatform
@@ -11,8 +12,8 @@ struct NodeAddresses: Sendable {
         var address: String
         var role: Role
     }
-    /// By name, because a transition has no key, and a key takes long to compute.
-    private var entries: [NodeIdentity: (key: NodeKey, peer: Peer)] = [:]
+    /// By name, because a transition has no key, and a key takes long to compute. A plain dictionary would take twice the memory.
+    private var entries: OrderedDictionary<NodeIdentity, (key: NodeKey, peer: Peer?)> = [:]
 
     subscript(node: NodeIdentity) -> Peer? { entries[node]?.peer }
 
@@ -20,8 +21,8 @@ struct NodeAddresses: Sendable {
     mutating func note(_ peer: Peer?, of key: NodeKey, in detector: Detector) {
         // Nodes may be dropped without an event.
         if entries.count > 2 * detector.nodeCount { entries = entries.filter { detector.knows($0.value.key) } }
-        guard let node = detector.identity(of: key) else { return }
-        entries[node] = peer.map { (key, $0) }
+        guard let node = detector.identity(of: key), peer != self[node] else { return }
+        entries[node] = (key, peer)
     }
 
     /// What a transition says about the address of its node.
