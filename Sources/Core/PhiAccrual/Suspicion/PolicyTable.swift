@@ -15,10 +15,21 @@ package struct PolicyTable: Hashable, Sendable {
     }
     /// A policy in effect, and where it comes from.
     package struct EffectivePolicy: Hashable, Sendable {
-        package var policy: Policy
-        package var origin: Origin
-        package init(policy: Policy, origin: Origin = Origin(.standard)) {
-            (self.policy, self.origin) = (policy, origin)
+        /// Each event has a copy, and all copies share this allocation.
+        private enum Shared: Hashable, Sendable { indirect case value(Policy, Origin) }
+        private let shared: Shared
+
+        package init(policy: Policy, origin: Origin = Origin(.standard)) { shared = .value(policy, origin) }
+
+        package var policy: Policy {
+            switch shared {
+            case .value(let policy, _): policy
+            }
+        }
+        package var origin: Origin {
+            switch shared {
+            case .value(_, let origin): origin
+            }
         }
     }
 

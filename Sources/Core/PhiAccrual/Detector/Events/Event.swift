@@ -17,7 +17,7 @@ public enum Verdict: String, Hashable, Sendable, CaseIterable {
 /// An event of a detector. Events are emitted in the order in which they happened.
 package enum Event: Hashable, Sendable {
     case transition(Transition)
-    case notice(Notice)
+    indirect case notice(Notice)
     case hold(HoldChange)
     case carrier(CarrierChange)
 }
@@ -39,7 +39,7 @@ package struct Transition: Hashable, Sendable {
     package var at: Instant
     package var evidence: Evidence
     /// Nil unless the node is a job, which sends pings instead of numbered heartbeats.
-    package var run: RunFacts?
+    @Rare package var run: RunFacts?
 }
 
 /// What a verdict rests on. Times are nanoseconds.
@@ -74,15 +74,15 @@ package struct Evidence: Hashable, Sendable {
     /// Why the verdict changed, where that is not plain from the verdicts.
     package var cause: Cause?
     /// The hold that delayed a suspicion; nil if none did.
-    package var hold: HeldSilence?
+    @Rare package var hold: HeldSilence?
     /// Of a suspicion: the node's carrier, if that has fallen silent with the node.
-    package var carrier: Carrier?
+    @Rare package var carrier: Carrier?
     /// Heartbeats that arrived in the silence and were discarded; nil if there were none.
     package var discarded: DiscardedHeartbeats?
     /// What other observers said of the silence; nil if none was asked.
-    package var peers: PeerEvidence?
+    @Rare package var peers: PeerEvidence?
     /// Nil unless the node is a job.
-    package var job: JobEvidence?
+    @Rare package var job: JobEvidence?
 
     package enum Cause: String, Hashable, Sendable {
         /// The node was silent for longer than its timeout.
