@@ -30,8 +30,7 @@ extension AdaptiveModel {
     package static func basis(of level: AdaptiveLevel) -> TimeoutBasis { level.basis }
     package static func isBudgetInfeasible(in level: AdaptiveLevel) -> Bool { level.controller.isInfeasible }
 
-    package func limits(ofLevel level: Int, under rules: Span<TimeoutRule>, in state: AdaptiveLevel) -> TimeoutLimits
-    {
+    package func limits(ofLevel level: Int, under rules: Span<TimeoutRule>, in state: AdaptiveLevel) -> TimeoutLimits {
         TimeoutLimits(
             interval: pace.isKnown ? bounds.interval(under: rules[level]).wholeNanoseconds : nil,
             maximum: maximumTimeout(atLevel: level, under: rules),

@@ -34,7 +34,8 @@ struct ReplayedJobOptions: ParsableArguments {
     /// What the user should know about the nodes at the end of a replay.
     func notes(about nodes: [NodeStatus]) -> [String] {
         guard isJob else {
-            guard let interval = nodes.compactMap(\.expected).median, interval > Self.longestIntervalOfNodes.nanoseconds else {
+            guard let interval = nodes.compactMap(\.expected).median, interval > Self.longestIntervalOfNodes.nanoseconds
+            else {
                 return []
             }
             return [

@@ -37,8 +37,12 @@ extension CompiledTable {
     }
     func adaptiveNode(at place: ModelPlace) -> AdaptiveNode? { table.adaptiveNode(at: place) }
 
-    func write(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], to writer: inout BinaryWriter) { table.write(at: place, under: policies, to: &writer) }
-    mutating func read(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
+    func write(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], to writer: inout BinaryWriter) {
+        table.write(at: place, under: policies, to: &writer)
+    }
+    mutating func read(
+        at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader
+    ) throws(CorruptData) -> StoredLevels {
         try table.read(at: place, under: policies, from: &reader)
     }
     func writeGroup(_ number: UInt16?, to writer: inout BinaryWriter) { table.writeGroup(number, to: &writer) }

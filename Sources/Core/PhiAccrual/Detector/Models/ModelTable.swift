@@ -170,7 +170,9 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         }
     }
 
-    mutating func read(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
+    mutating func read(
+        at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader
+    ) throws(CorruptData) -> StoredLevels {
         let model = try Model(parameters, from: &reader)
         var states = (0..<levelCount).map { initialState(ofLevel: $0, at: place) }
         var stored = StoredLevels()

@@ -45,7 +45,9 @@ package protocol Models: Sendable {
     func write(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], to writer: inout BinaryWriter)
     /// Replaces a node's model. A level gets its stored state if its policy has stayed, and otherwise the initial state.
     /// - Throws: If the bytes are invalid. Then nothing changes.
-    mutating func read(at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels
+    mutating func read(
+        at place: ModelPlace, under policies: [PolicyTable.EffectivePolicy], from reader: inout BinaryReader
+    ) throws(CorruptData) -> StoredLevels
     /// - Parameter number: Nil stands for the initial state of all groups, here and in `readGroup`.
     func writeGroup(_ number: UInt16?, to writer: inout BinaryWriter)
     mutating func readGroup(_ number: UInt16?, from reader: inout BinaryReader) throws(CorruptData)

@@ -154,3 +154,11 @@ import Testing
         #expect(watch.status("a")?.sequence == 199)
     }
 }
+
+@Suite struct `The order of incarnations` {
+    @Test func `begins with 0, and has no place for the hash of a life`() {
+        let (time, hash): (UInt32, UInt32) = (1_700_000_000, Incarnation.named("a"))
+        #expect(Incarnation.precedes(0, time) && Incarnation.precedes(0, hash) && !Incarnation.precedes(0, 0))
+        #expect(!Incarnation.precedes(time, hash) && !Incarnation.precedes(hash, time))
+    }
+}
