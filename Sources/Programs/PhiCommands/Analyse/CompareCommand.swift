@@ -13,17 +13,17 @@ struct CompareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "compare",
         abstract:
-            "Compare detectors on traces or recordings: timeouts at equal rates of false suspicions, and calibration.",
+            "Compare algorithms on traces or recordings: timeouts at equal rates of false suspicions, and calibration.",
         discussion: """
             The first table has one setting for all traces, as in a fleet: the default policy, each --policy, and fixed \
-            timeouts. It compares their mean timeout with that of the best baseline detector at the same rate of false \
+            timeouts. It compares their mean timeout with that of the best baseline algorithm at the same rate of false \
             suspicions. Every trace weighs the same, and each baseline has one parameter for all of them.
 
             Then, for each trace and each rate of false suspicions per heartbeat that the trace is long enough for, \
-            the command prints the mean timeout of the adaptive detector, that of the best of \
-            \(DetectorRegistry.compared.count.spelledOut) baseline detectors, and their ratio. Each baseline has the \
+            the command prints the mean timeout of the adaptive algorithm, that of the best of \
+            \(DetectorRegistry.compared.count.spelledOut) baselines, and their ratio. Each baseline has the \
             parameter that is best for this trace and rate in hindsight. A ratio below 1 means that the adaptive \
-            detector has a shorter timeout than every baseline. A timeout is deadline minus arrival, averaged after \
+            algorithm has a shorter timeout than every baseline. A timeout is deadline minus arrival, averaged after \
             200 heartbeats per node. Each ratio has a 90 % bootstrap interval. \
             docs/how-to/evaluate.md explains the results.
 
@@ -58,7 +58,7 @@ struct CompareCommand: AsyncParsableCommand {
             "Traces that were measured together: with --cold-start, none is evaluated with a profile of the others (repeatable).",
             valueName: "name,name"))
     var campaign: [String] = []
-    @Flag(help: "Print a check instead: whether the adaptive detector keeps its budgets of false suspicions.")
+    @Flag(help: "Print a check instead: whether the adaptive algorithm keeps its budgets of false suspicions.")
     var checkBudgets = false
     @Flag var formerFlags: [FormerFlag] = []
     @Flag(help: "Print one JSON object.")

@@ -11,10 +11,10 @@ import PhiTraces
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
-        abstract: "Run a scenario of nodes, network faults, and crashes in virtual time, and compare detectors on it.",
+        abstract: "Run a scenario of nodes, network faults, and crashes in virtual time, and compare algorithms on it.",
         discussion: """
-            The command prints how many running nodes each detector suspected, how many crashes it found, and how long that \
-            took. It compares your detector with fixed timeouts of three and five intervals, and with the defaults of Akka \
+            The command prints how many running nodes each algorithm suspected, how many crashes it found, and how long that \
+            took. It compares your algorithm with fixed timeouts of three and five intervals, and with the defaults of Akka \
             and Cassandra. docs/reference/simulation.md describes scenario files.
 
             Example: phi simulate rolling-deploy.txt --policy mistakes=1/1h,within=4s --seed 7
@@ -36,7 +36,7 @@ struct SimulateCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("Number of runs, each with the next seed. The results are added up.", valueName: "number"))
     var runs = 1
-    @Flag(help: "Run only your detector, without the others.")
+    @Flag(help: "Run only your algorithm, without the others.")
     var alone = false
     @Flag(help: "Never hold suspicions during mass silence.")
     var noHolds = false

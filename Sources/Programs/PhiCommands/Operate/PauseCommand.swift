@@ -12,7 +12,7 @@ struct PauseCommand: ParsableCommand {
         commandName: "pause",
         abstract: "Pause nodes: announce that they will be absent, so that they are not suspected.",
         discussion: """
-            'phi pause web-1 --for 1h' silences a node for maintenance.
+            'phi pause web-1 --for 1h' pauses a node for an hour of maintenance.
 
             The detector does not suspect paused nodes. A pause ends after the given time, or with 'phi resume'. With \
             --until-heard, the pause of a node also ends when the node was away and has sent three heartbeats since. The \
