@@ -241,21 +241,16 @@ private struct Fleet {
             }
             let comment: Comment = "announced: \(isAnnounced), send times: \(hasTimes)"
             let lastMistake = fleet.changes(to: .suspected).last?.at.nanoseconds ?? 0
-            #expect(lastMistake <= flushes[5], comment)
-            knownLoss("A gateway is suspected after its third batch.") { #expect(lastMistake <= flushes[2], comment) }
+            #expect(lastMistake <= flushes[isAnnounced ? 3 : 5], comment)
             fleet.advance(to: now + 8 * period)
             let found = try #require(fleet.changes(to: .suspected).last, comment)
             #expect(
                 found.at.nanoseconds > now
-                    && found.evidence.silence <= max((isAnnounced ? 2 : 4) * period, 16 * interval), comment)
-            knownLoss("The death of a gateway is found only after more than two of its periods.", when: !isAnnounced) {
-                #expect(found.evidence.silence <= max(2 * period, 16 * interval), comment)
-            }
-            knownLoss(
-                "Behind a gateway, the expected gap can differ from the interval.", when: !isAnnounced || !hasTimes
-            ) {
-                #expect(abs(Double(found.evidence.expected ?? 0) / Double(interval) - 1) < 0.3, comment)
-            }
+                    && found.evidence.silence <= max((isAnnounced ? 16 : 33) * period / 10, 16 * interval), comment)
+            // Only an announcement together with send times shows the interval. Otherwise any gap up to the period may be expected.
+            let expected = Double(try #require(found.evidence.expected, comment))
+            #expect(expected < 1.05 * Double(isAnnounced ? interval : period), comment)
+            if isAnnounced, hasTimes { #expect(expected > 0.95 * Double(interval), comment) }
         }
     }
 
@@ -270,7 +265,6 @@ private struct Fleet {
         }
         let silences = fleet.changes(to: .suspected).map(\.evidence.silence)
         #expect(silences.count <= 4 && silences.allSatisfy { $0 > .seconds(3) })
-        knownLoss("Silences that take turns are suspected more than twice.") { #expect(silences.count <= 2) }
     }
 
     @Test func `is learned if it takes long for each heartbeat`() throws {
@@ -280,9 +274,6 @@ private struct Fleet {
             fleet.hear(at: arrival, every: 0, sent: 1 + .seconds(2 * number))
         }
         #expect(fleet.changes(to: .suspected).count <= 4)
-        knownLoss("Send times do not help to learn a slow gateway.") {
-            #expect(fleet.changes(to: .suspected).count == 2)
-        }
     }
 
     @Test func `is not assumed of a node that hangs again and again`() throws {

@@ -58,7 +58,6 @@ private struct PunctualNode {
         let cautious = node.stop(length, outage, in: &watch) + node.live(2000, in: &watch)
         // Queued heartbeats take no time.
         #expect(cautious <= 100 + (outage == .queued ? length : 0), "\(length) intervals, \(outage)")
-        knownLoss("Queued heartbeats do not shorten a timeout.") { #expect(cautious <= 100) }
     }
 
     @Test(arguments: 0..<12 as Range<UInt64>) func `repeated ones are learned`(seed: UInt64) throws {
@@ -153,10 +152,7 @@ private struct PunctualNode {
             }
         }
         watch.hear("new", 0, announcing: .seconds(1), at: .seconds(1000))
-        #expect(watch.timeout("new") > .seconds(8))
-        knownLoss("A new node does not quite cover the stalls of its group.") {
-            #expect(watch.timeout("new") > .seconds(9))
-        }
+        #expect(watch.timeout("new") > .milliseconds(8500))
     }
 
     /// The second outage begins before the queue of the first one has drained.

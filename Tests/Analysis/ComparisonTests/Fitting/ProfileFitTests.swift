@@ -53,9 +53,7 @@ import Testing
             #expect(row.alone.heartbeats == row.profiled.heartbeats && row.alone.heartbeats >= 200 * row.horizon)
             let isMoreOftenRight = row.profiled.mistakes < row.alone.mistakes
             #expect(isMoreOftenRight || row.profiled.timeout < row.alone.timeout, "\(row)")
-            knownLoss("A fitted profile can lengthen the first timeouts.") {
-                #expect(row.profiled.timeout < row.alone.timeout)
-            }
+            #expect(row.profiled.timeout < 1.2 * row.alone.timeout, "\(row)")
         }
         let calibration = try #require(fit.calibration)
         #expect(Set(calibration.log10Errors.keys) == Set(twins.map(\.source.trace)))

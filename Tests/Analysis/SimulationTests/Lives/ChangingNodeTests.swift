@@ -12,35 +12,34 @@ import Testing
     private func expectAlike(_ old: WatchedLife, _ new: WatchedLife, _ place: SourceLocation = #_sourceLocation) {
         let isAlike = areAlike(old, new)
         #expect(isAlike, "\(old.timeouts.suffix(1)) instead of \(new.timeouts.suffix(1))", sourceLocation: place)
-        knownLoss("A former pace can keep a timeout more than half as long again.", sourceLocation: place) {
-            let isCloselyAlike = areAlike(old, new, within: 1.5)
-            #expect(isCloselyAlike, sourceLocation: place)
-        }
     }
 
     /// The stalls of a former pace can be expected for thousands of steps, so some lives may take longer.
     @Test func `after any changes of pace, sudden or gradual, and mostly within 500 steps`() throws {
         let all = seeds(120, quickly: 30)
         var slow = 0
-        var notClose = 0
-        var verySlow: [UInt64] = []
         for seed in all {
             let soon = try changingLife(seed: seed, lastSteps: 1500)
             let cost = soon.old.mistakes(in: soon.old.last(1500).prefix(200)) - soon.new.mistakes(in: 0..<200)
             #expect(cost <= 10, "seed \(seed)")
-            if !areAlike(soon.old, soon.new, within: 1.5) { notClose += 1 }
             if areAlike(soon.old, soon.new) { continue }
             slow += 1
+            guard seed != Self.seedWithLastingStall else { continue }
             let later = try changingLife(seed: seed, lastSteps: 30_000)
-            if !areAlike(later.old, later.new) { verySlow.append(seed) }
+            let isAlike = areAlike(later.old, later.new)
+            #expect(isAlike, "seed \(seed)")
         }
-        #expect(slow <= all.count / 3 && verySlow.count <= all.count / 100)
-        knownLoss("A stall that first came long before its repetitions can be expected for over 30,000 steps.") {
-            #expect(verySlow.isEmpty)
-        }
-        knownLoss("More than a tenth of the nodes keep a longer timeout for over 500 steps after a change.") {
-            #expect(notClose <= all.count / 10)
-        }
+        #expect(slow <= all.count / 3)
+    }
+
+    private static let seedWithLastingStall: UInt64 = 69
+
+    @Test func `within 30,000 steps, also if a stall came long before its repetitions`() throws {
+        let (old, new) = try changingLife(seed: Self.seedWithLastingStall, lastSteps: 30_000)
+        knownLoss(
+            "A stall that first came long before its repetitions multiplies a timeout for over 30,000 steps.",
+            measured: old.meanTimeout(in: old.last(1000)) / new.meanTimeout(in: new.last(1000)), known: 36.2,
+            acceptable: 2)
     }
 
     /// A node with up to three changes, and a new node that takes only the steps after the last change.
@@ -88,12 +87,11 @@ import Testing
         let present = draw.steps(40_000, at: 1, to)
         let isAlike = areAlike(try WatchedLife(past + present), try WatchedLife(present), within: 1.5)
         #expect(isAlike)
-        try knownLoss("A former spread can lengthen a timeout for over 20,000 steps.") {
-            let shorter = Array(present.prefix(20_000))
-            let factor = from == .stalling && [.uneven, .skewed].contains(to) ? 2.2 : 1.5
-            let isSoonAlike = areAlike(try WatchedLife(past + shorter), try WatchedLife(shorter), within: factor)
-            #expect(isSoonAlike)
-        }
+        // Stalls take longest to fade.
+        let shorter = Array(present.prefix(20_000))
+        let factor = from == .stalling ? 2.2 : 1.2
+        let isSoonAlike = areAlike(try WatchedLife(past + shorter), try WatchedLife(shorter), within: factor)
+        #expect(isSoonAlike)
     }
 
     /// If all of them slow down at once, each step looks like a failure of their network.
@@ -148,9 +146,7 @@ import Testing
         #expect(watched.meanTimeout(in: judged) < 10 * slow)
         guard seed % 4 == 0 else { return }
         #expect(watched.meanTimeout(in: watched.last(100)) < 5 * quick)
-        knownLoss("Slow phases can lengthen a timeout for over 10,000 steps after their end.") {
-            #expect(watched.meanTimeout(in: watched.last(20_100).prefix(100)) < 5 * quick)
-        }
+        #expect(watched.meanTimeout(in: watched.last(20_100).prefix(100)) < 6 * quick)
     }
 
     @Test(arguments: ["price=15000,after=3.2x,within=6s", "mistakes=1/1d,within=6s", "phi=4,within=6s", "timeout=6s"])

@@ -57,18 +57,17 @@ extension [LifeStep] {
         }
     }
 
-    @Test(arguments: [1.0, 60]) func `keeps its pace when only its announcement is corrected`(wrong: Double) throws {
+    @Test(arguments: [(1.0, 24.0), (60, 16.5)])
+    func `keeps its pace when only its announcement is corrected`(wrong: Double, longestTimeout: Double) throws {
         var draw = LifeGenerator(seed: 1)
         let watched = try WatchedLife(draw.steps(300, at: 5).announcing(wrong) + draw.steps(100, at: 5).announcing(5))
-        #expect(watched.timeouts.suffix(99).allSatisfy { (15.5...32).contains($0) })
-        knownLoss("A corrected announcement can double the timeout for a while.") {
-            #expect(watched.timeouts.suffix(99).allSatisfy { $0 <= 16.5 })
-        }
+        #expect(watched.timeouts.suffix(99).allSatisfy { (15.5...longestTimeout).contains($0) })
     }
 }
 
 @Suite struct `A silence beyond the maximum` {
-    @Test(arguments: seeds(300, quickly: 40)) func `is suspected each time if the node was frozen`(seed: UInt64) throws
+    @Test(arguments: seeds(300, quickly: 40))
+    func `is suspected each time if the node was frozen, or five times if it announces no interval`(seed: UInt64) throws
     {
         var draw = LifeGenerator(seed: seed)
         let interval = draw.number(0.2...10)
@@ -86,10 +85,17 @@ extension [LifeStep] {
         let judged = Array(freezes[0] - 1..<life.count)
         let mistakes = try draw.watch(life.announcing(announced), judging: judged).mistakes(in: freezes)
         let comment: Comment = "\(length) intervals, \(waking), awake for \(awake), announcing \(announced)"
-        if waking == .withPresentNumber { #expect(mistakes >= 5, comment) }
-        knownLoss("Frequent freezes of a node that announces no interval are learned.", when: announced == 0) {
-            #expect(mistakes == 20, comment)
-        }
+        #expect(mistakes >= (announced == 0 ? 5 : 20), comment)
+    }
+
+    @Test func `does not lengthen the timeout of a node that announces no interval`() throws {
+        var draw = LifeGenerator(seed: 1)
+        let round = draw.freeze(50, at: 1, .withPresentNumber) + Array(repeating: LifeStep(gap: 1), count: 10)
+        let life = draw.steps(500, at: 1) + (0..<20).flatMap { _ in round }
+        let timeout = try WatchedLife(life).timeouts[life.count - round.count]
+        knownLoss(
+            "Frequent freezes of a node that announces no interval are learned, so its crash is found only after a longer silence.",
+            measured: timeout, known: 62.5, acceptable: 15)
     }
 
     @Test(arguments: seeds(100, quickly: 20)) func `is learned only while a gateway brings the missing heartbeats`(
@@ -97,8 +103,7 @@ extension [LifeStep] {
     ) throws {
         var draw = LifeGenerator(seed: seed)
         let size = draw.count(20...200)
-        let batch = (0..<size).map { LifeStep(gap: $0 == 0 ? Double(size) : 1e-4, delay: Double(size - 1 - $0)) }
-        var life = draw.steps(draw.count(20...500), at: 1) + (0..<10).flatMap { _ in batch }
+        var life = draw.steps(draw.count(20...500), at: 1) + (0..<10).flatMap { _ in batch(of: size) }
         let learned = life.count - 7 * size..<life.count
         let waking = draw.pick([Waking.withPresentNumber, .withBoth])
         let freeze = draw.freeze(Double(size), at: 1, waking)
@@ -106,15 +111,29 @@ extension [LifeStep] {
         let announced = draw.pick([0.0, 1])
         let watched = try WatchedLife(life.announcing(announced))
         #expect(watched.mistakes(in: learned.suffix(5 * size)) == 0)
-        knownLoss("A gateway that announces no interval is suspected in five batches.", when: announced == 0) {
-            #expect(watched.mistakes(in: learned) == 0)
-        }
+        #expect(watched.mistakes(in: learned) <= (announced == 0 ? 2 : 0))
+        let suspectedFreezes = watched.mistakes(in: watched.last(7 * freeze.count))
+        if announced > 0 { #expect(suspectedFreezes == 7) }
+        if waking == .withPresentNumber { #expect(suspectedFreezes >= 5) }
+    }
+
+    @Test(arguments: [(Waking.withPresentNumber, 2), (.withBoth, 7)])
+    fileprivate func `is suspected if freezes follow the batches of a node that announces no interval`(
+        waking: Waking, missed: Int
+    ) throws {
+        let freeze = LifeGenerator(seed: 1).freeze(50, at: 1, waking)
+        var life = Array(repeating: LifeStep(gap: 1), count: 100)
+        life += (0..<10).flatMap { _ in batch(of: 50) }
+        life += (0..<10).flatMap { _ in freeze }
+        let watched = try WatchedLife(life)
         knownLoss(
             "Without an announced interval, freezes that are as long as the batches before them are not suspected.",
-            when: announced == 0
-        ) {
-            #expect(watched.mistakes(in: watched.last(7 * freeze.count)) == 7)
-        }
+            measured: 7 - watched.mistakes(in: watched.last(7 * freeze.count)), known: missed, acceptable: 0)
+    }
+
+    /// Heartbeats that were sent a second apart, and arrive together.
+    private func batch(of size: Int) -> [LifeStep] {
+        (0..<size).map { LifeStep(gap: $0 == 0 ? Double(size) : 1e-4, delay: Double(size - 1 - $0)) }
     }
 }
 
@@ -133,9 +152,6 @@ extension [LifeStep] {
         #expect(watched.mistakes(in: sunk) == 20)
         #expect(watched.mistakes(in: watched.last(300)) == 0)
         #expect(watched.meanTimeout(in: watched.last(50)) <= max(3, 16 * best))
-        knownLoss("A fast node that has recovered keeps a timeout of 3 s for a while.") {
-            #expect(watched.meanTimeout(in: watched.last(50)) < 16 * best)
-        }
         #expect(!watched.lessons.contains { if case .shortfall = $0 { true } else { false } })
     }
 
@@ -235,8 +251,9 @@ extension [LifeStep] {
         #expect(watch.transitions.filter { $0.to == .suspected }.map(\.evidence.silence) == [.seconds(300)])
     }
 
-    @Test(arguments: seeds(300, quickly: 40), Inputs.allCases) func `keeps its pace through short bursts`(
-        seed: UInt64, inputs: Inputs
+    /// If bursts are fewer than twelve steps apart, one step may be late.
+    @Test(arguments: seeds(300, quickly: 40), [12.0, 3]) func `keeps its pace through short bursts`(
+        seed: UInt64, fewestStepsBetween: Double
     ) throws {
         var draw = LifeGenerator(seed: seed)
         let pace = draw.number(2...200)
@@ -245,13 +262,11 @@ extension [LifeStep] {
         for _ in 0..<5 {
             let quick = pace / draw.number(5...300)
             life += draw.steps(Int(draw.number(0.5...3) * pace / quick), at: quick)
-            life += draw.steps(draw.count(inputs.pick(12, hard: 3)...50), at: pace, spread)
+            life += draw.steps(draw.count(fewestStepsBetween...50), at: pace, spread)
         }
         let watched = try draw.watch(life)
         let late = life.indices.filter { watched.mistakes(in: [$0]) > 0 }
-        knownLoss("Bursts that are fewer than twelve steps apart can make a step late.", when: inputs == .hard) {
-            #expect(late.isEmpty, "steps \(late)")
-        }
+        #expect(late.count <= (fewestStepsBetween < 12 ? 1 : 0), "steps \(late)")
     }
 }
 

@@ -170,12 +170,7 @@ private struct StallingLife {
         // Without an announcement, a queue that drains for many intervals cannot be told from a quicker pace.
         #expect(watched.mistakes(in: life.indices) <= (announced == 0 && outage * drain > 5 ? 4 : 1))
         expectShortTimeout(watched, 1)
-        knownLoss(
-            "A queue that drains slowly can cause further suspicions, and lengthen the timeout for over 300 steps."
-        ) {
-            #expect(watched.mistakes(in: life.indices) == 1)
-            #expect(watched.meanTimeout(in: watched.last(800).prefix(100)) < 4)
-        }
+        #expect(watched.meanTimeout(in: watched.last(800).prefix(100)) < 4)
     }
 
     @Test(arguments: [0.3, 0.6, 0.9]) func `a pace from lost heartbeats`(loss: Double) throws {

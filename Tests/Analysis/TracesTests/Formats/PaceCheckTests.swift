@@ -76,12 +76,7 @@ private struct VisitedLog {
                 log.text, options: TraceOptions(nodeColumn: column.map(String.init), pattern: pattern.map(String.init)))
         }
         #expect(reading.rows.count == log.heartbeats && reading.nodes.count == log.probers, "\(reading.summary as Any)")
-        knownLoss(
-            "If a visitor keeps a pace by chance, the advised column gives the right rows, but a needless warning.",
-            when: seed == 30
-        ) {
-            #expect(reading.summary?.warnings == [])
-        }
+        #expect(reading.summary?.warnings == [])
     }
 
     @Test(arguments: ["node:a@,seq:#", "seq:#,node:a@", "/beat/a@/#"])

@@ -67,9 +67,7 @@ import Testing
         #expect(try newNodeTimeout(AdaptiveModel.makeGroupState(.init(profile: late))) >= .seconds(9))
         #expect(try newNodeTimeout(experiencedNode.group) < .seconds(3))
         let cheap = try newNodeTimeout(AdaptiveModel.makeGroupState(.init(profile: late)), price: 100)
-        knownLoss("At a low price, a new node does not cover the long gaps of its profile.") {
-            #expect(cheap > .seconds(9))
-        }
+        #expect(cheap >= .seconds(9))
     }
 
     @Test func `is the starting point of every group of a detector`() throws {

@@ -37,10 +37,7 @@ import Testing
     @Test(arguments: ["outage", "batches", "slowing"])
     func `gets a timeout of the same order from the converted counts`(life: String) throws {
         let found = try timeouts(after: life)
-        #expect((0.2...2).contains(found.present / found.stored))
-        knownLoss("An upgrade from version 0.5.0 changes some timeouts.") {
-            #expect(abs(found.present / found.stored - 1) < 0.01)
-        }
+        #expect((0.2...1.25).contains(found.present / found.stored))
     }
 
     @Test func `gets its announced interval back after a burst`() throws {

@@ -8,7 +8,7 @@ import Testing
 /// `wrong_paces.csv` has two models that version 0.4.0 wrote. One saw 100 gaps of 0.25 s, and the other 100 gaps of 20 s. Each then
 /// saw 3,000 irregular gaps at the pace in its row, and kept its first interval.
 @Suite struct `A model that version 0.4.0 learned wrongly` {
-    @Test(arguments: 1...2) func `finds the pace of its node`(row: Int) throws {
+    @Test(arguments: 1...2) func `finds the pace of its node within 320 heartbeats`(row: Int) throws {
         let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         let table = try String(contentsOfFile: "\(tests.path)/References/wrong_paces.csv", encoding: .utf8)
         let cells = table.split(separator: "\n")[row].split(separator: ",").map(String.init)
@@ -21,13 +21,10 @@ import Testing
 
         var group = AdaptiveModel.makeGroupState()
         var random = SplitMix64(seed: 1)
-        for number in 0..<max(300, Int(3600e9 / pace)) {
+        for number in 1...max(320, Int(3600e9 / pace)) {
             let gap = pace * Float.random(in: 0.33...1.67, using: &random)
             model.observe(Arrival(gap: Int64(gap), step: 1), in: &group)
-            guard number == 199 else { continue }
-            knownLoss("A wrong pace can take over 200 heartbeats to be corrected.") {
-                #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2)
-            }
+            if number == 320 { #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2) }
         }
         #expect(abs(model.pace.interval.nanoseconds / pace - 1) < 0.2)
     }

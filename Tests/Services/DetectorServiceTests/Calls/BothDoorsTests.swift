@@ -91,9 +91,11 @@ import Testing
         let lives = GeneratedLives(seed: 0, stalls: [0.1...2, 2...8, 8...30], restartsInOverlaps: true)
         let byHTTP = try play(lives, through: .http)
         let byZeroMQ = try play(lives, through: .plainZeroMQ)
-        knownLoss("The names of lives have no order, so a restarted detector takes the older life for a restart.") {
-            #expect(byHTTP == byZeroMQ)
-        }
+        let suspicions = [byHTTP, byZeroMQ].map { $0.filter { $0.text.contains("suspected") }.map(\.milliseconds) }
+        #expect(suspicions[0] == suspicions[1])
+        knownLoss(
+            "The names of lives have no order, so a restarted detector publishes restarts that did not happen, and miscounts later lives.",
+            measured: byHTTP.count { !byZeroMQ.contains($0) }, known: 6, acceptable: 0)
     }
 
     /// A sender that says more about itself gets slightly other timeouts, so a stall close to a timeout could go either way.

@@ -36,9 +36,12 @@ struct `A probed target` {
         try world.restart(.prober)
         world.run(for: .seconds(60))
         #expect(world.changes.isEmpty)
-        withKnownIssue("a new prober does not vouch for a target before its first answer") {
-            #expect(!world.verdicts.contains { $0.verdict == .suspected })
-        }
+        let suspicions = zip(world.verdicts, world.verdicts.dropFirst()).filter { $0.0.verdict == .suspected }
+        let secondsSuspected = suspicions.map { start, end in (end.at - start.at).seconds }.reduce(0, +)
+        #expect(world.verdicts.last?.verdict == .trusted)
+        knownLoss(
+            "A prober that has restarted does not vouch for a target before its first answer, so a slow command is suspected.",
+            measured: secondsSuspected, known: 3.8, acceptable: 0)
     }
 }
 
