@@ -64,7 +64,7 @@ enum GoldenFrames {
     //  20  sequence 0x01020304
     //  24  sent 0x1122334455667788 ns
 
-    /// The example in `docs/reference/protocol.md`.
+    /// The first heartbeat in `docs/reference/vectors.json`.
     static let documented = [UInt8](
         hex: """
             50 48

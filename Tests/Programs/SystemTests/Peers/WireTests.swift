@@ -10,7 +10,7 @@ extension SystemTests {
             let heartbeat = Heartbeat(
                 key: NodeKey(of: identity), incarnation: 1_700_000_000, sequence: 0, sent: 123_456_789,
                 announcedInterval: 1_000_000_000)
-            // The example of docs/reference/protocol.md, in the long form.
+            // The first heartbeat of docs/reference/vectors.json, in the long form.
             let golden = """
                 5048 2b2470f4e7c67879 01 02 0000803f 00f15365 00000000 15cd5b0700000000 \
                 04 65646765 06 656467652d31 0200 7b7d
