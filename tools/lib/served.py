@@ -20,7 +20,7 @@ UNUSUAL_NAMES = [
 
 
 class HTTPDetector(Detector):
-    def __init__(self, run, *options, tokens=None, host="127.0.0.1", **environment):
+    def __init__(self, run, *options, tokens=None, host="127.0.0.1", command="detect", **environment):
         """`tokens` has the rights of each token by its name."""
         port = free_port()
         self.address = f"127.0.0.1:{port}"
@@ -32,7 +32,7 @@ class HTTPDetector(Detector):
             (run.folder / "roles/tokens").write_text("".join(lines))
             self.tokens = {name: (run.folder / f"{name}.token").read_text().strip() for name in tokens}
             options = [*options, "--roles=roles"]
-        super().__init__(run, *options, name=str(port), endpoints={"http": f"{host}:{port}"}, variables=environment)
+        super().__init__(run, *options, command=command, name=str(port), endpoints={"http": f"{host}:{port}"}, variables=environment)
 
     def beat(self, name, *options):
         group, node = name.split("/")

@@ -176,7 +176,22 @@ paths:
         - {name: scope, in: query, description: Whose verdicts a detector of a cluster sends, schema: {enum: [local, cluster], default: local}}
         - {name: follow, in: query, description: Also send this node with its charts, schema: {$ref: "#/components/schemas/NodeName"}}
       responses:
-        "200": {description: A stream without end, content: {text/event-stream: {schema: {type: string}}}}
+        "200":
+          description: A stream without end. `x-messages` has the schema of `data` for each `event`. Those after `beacon` serve the live page, and may change
+          content:
+            text/event-stream:
+              schema: {type: string}
+              x-messages:
+                message: {anyOf: [{$ref: "#/components/schemas/Event"}, {$ref: "#/components/schemas/MemberLine"}]}
+                hello: {$ref: "#/components/schemas/Hello"}
+                snapshot: {$ref: "#/components/schemas/Position"}
+                state: {$ref: "#/components/schemas/Event"}
+                live: {$ref: "#/components/schemas/Position"}
+                beacon: {$ref: "#/components/schemas/Beacon"}
+                overview: {$ref: "#/components/schemas/Overview"}
+                node: {anyOf: [{$ref: "#/components/schemas/NodeDetail"}, {$ref: "#/components/schemas/Refusal"}]}
+                names: {type: array, items: {type: array, prefixItems: [{type: integer}, {$ref: "#/components/schemas/NodeName"}, {$ref: "#/components/schemas/Labels"}]}}
+                cells: {type: string}
         default: {$ref: "#/components/responses/Error"}
   /log:
     get:
@@ -248,6 +263,9 @@ paths:
                 properties:
                   levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
                   overrides: {type: array, items: {$ref: "#/components/schemas/Override"}}
+                  node: {$ref: "#/components/schemas/NodeName", description: The requested node}
+                  job: {type: string, description: "The rule of that node in words, if it is a job"}
+                  jobs: {$ref: "#/components/schemas/Timeouts", description: Those of the jobs that follow their own rule}
         default: {$ref: "#/components/responses/Error"}
   /configuration:
     get:
@@ -329,6 +347,7 @@ paths:
                 properties:
                   summary: {type: string}
                   effect: {$ref: "#/components/schemas/TuningEffect"}
+                  warnings: {$ref: "#/components/schemas/Texts", description: What the policy does that you may not expect}
                   level: {type: string}
                   before: {$ref: "#/components/schemas/Outcome"}
                   after: {$ref: "#/components/schemas/Outcome"}
@@ -609,27 +628,22 @@ components:
     newLabel: {name: label, in: query, description: "`team=storage`", schema: {$ref: "#/components/schemas/Texts"}}
     create: {name: create, in: query, description: "With 1, a new node gets status 201", schema: {type: string}}
   requestBodies:
-    Output: {description: Any text. Its end is kept with the run, and a failure quotes it, content: {text/plain: {schema: {type: string}}}}
+    Output: {description: "Any text. Its end is kept with the run, and a failure quotes it", content: {text/plain: {schema: {type: string}}}}
   responses:
     Heard: {description: The heartbeat was passed to the detector, content: {text/plain: {schema: {type: string}}}}
-    Pinged: {description: The detector has the ping, content: {text/plain: {schema: {type: string}}}}
+    Pinged: {description: "200: the detector has the ping. 201: its node is new. 202: the ping is not persisted", content: {text/plain: {schema: {type: string}}}}
     PingRefused: {description: "400: invalid. 404: unknown secret. 421: another shard. 429, 503: try again", content: {text/plain: {schema: {type: string}}}}
     Pushed:
       description: "200: the detector has the ping. 404: unknown secret, or invalid. 421: another shard. 429, 503: try again"
       content:
         application/json:
-          schema: {type: object, required: [ok], properties: {ok: {type: boolean}, msg: {type: string}}}
+          schema: {type: object, required: [ok], properties: {ok: {type: boolean}, msg: {type: string}, persisted: {$ref: "#/components/schemas/Persisted"}}}
     Error:
       description: |
         400: invalid. 401: no valid token. 403: no right, or from another site. 404: no such node. 409: not possible now.
         410: the events are gone. 421: another shard. 429: busy. 503: the detector is starting or stalled.
       content:
-        application/json:
-          schema:
-            type: object
-            required: [error]
-            properties:
-              error: {type: object, required: [code, message], properties: {code: {type: string}, message: {type: string}}}
+        application/json: {schema: {$ref: "#/components/schemas/Refusal"}}
     Changed:
       description: The node, or the number of selected nodes that changed
       content:
@@ -641,8 +655,35 @@ components:
               nodes: {type: integer}
               until: {$ref: "#/components/schemas/Time"}
               was_paused: {type: boolean}
-              persisted: {type: boolean, description: Present and false while the state store does not work}
+              expected: {type: [boolean, integer], description: "After forget: true if the configuration expects the node, or the number of such nodes"}
+              sending: {type: [boolean, integer], description: "After forget: true if the node was still sending heartbeats, or the number of such nodes"}
+              persisted: {$ref: "#/components/schemas/Persisted"}
   schemas:
+    Refusal:
+      type: object
+      required: [error]
+      properties:
+        error: {type: object, required: [code, message], properties: {code: {type: string}, message: {type: string}}}
+    Persisted: {type: boolean, description: Present and false while the state store does not work}
+    Hello:
+      type: object
+      required: [version, tokens, rights, levels]
+      properties:
+        version: {type: string}
+        tokens: {type: boolean, description: Whether the detector has tokens}
+        rights: {$ref: "#/components/schemas/Texts", description: Those of your token}
+        levels: {$ref: "#/components/schemas/Texts"}
+    Position:
+      type: object
+      required: [epoch, sequence]
+      properties:
+        epoch: {type: integer}
+        sequence: {type: integer}
+        reason: {type: string, description: "Why you get a snapshot: new, other-epoch, gone, future, or malformed"}
+    Beacon:
+      type: object
+      required: [at, warnings]
+      properties: {at: {$ref: "#/components/schemas/Time"}, warnings: {$ref: "#/components/schemas/Texts"}}
     MemberLine:
       type: object
       required: [kind]
@@ -678,6 +719,7 @@ components:
         estimate: {type: boolean}
     Name: {type: string, minLength: 1, maxLength: 64, pattern: "^[^/]+$"}
     Time: {type: string, format: date-time}
+    OptionalTime: {type: [string, "null"], format: date-time}
     Texts: {type: array, items: {type: string}}
     Counts: {type: object, additionalProperties: {type: integer}}
     Labels: {type: object, additionalProperties: {type: string}}
@@ -692,6 +734,30 @@ components:
       properties:
         kind: {enum: [relay-or-prober, gossip-agent]}
         name: {type: string, examples: [at 10.0.0.5]}
+    Selection:
+      type: object
+      properties:
+        group: {type: string}
+        nodes: {type: string, description: A pattern of names}
+        labels: {$ref: "#/components/schemas/Texts"}
+    Pause:
+      type: object
+      properties: {reason: {type: string}, seconds_left: {type: number}}
+    Receiver:
+      type: object
+      required: [name, kind, pending, sent, failed, dropped]
+      properties:
+        name: {type: string}
+        kind: {type: string, examples: [webhook]}
+        pending: {type: integer, description: Number of messages that wait for it}
+        sent: {type: integer, description: Number of requests that it accepted since the detector started}
+        failed: {type: integer, description: Number of attempts that failed}
+        dropped: {type: integer, description: "Number of ended incidents that it will not learn of, because too many waited"}
+        failure: {type: string, description: Why the last attempt failed. Absent while it works}
+        failing_since: {$ref: "#/components/schemas/Time"}
+        last_sent: {$ref: "#/components/schemas/Time"}
+        selection: {$ref: "#/components/schemas/Selection", description: The nodes that it gets alerts for. Absent for all}
+        lacks_link: {type: boolean, description: Present if its messages have no link that works from another machine}
     Target:
       type: object
       description: Either `node`, or a selection by the other fields
@@ -722,13 +788,47 @@ components:
             required: [until, seconds_left, reason]
             properties:
               node: {type: string}
-              selection: {type: object}
+              selection: {$ref: "#/components/schemas/Selection"}
               resumed: {type: array, items: {type: string}}
               until: {$ref: "#/components/schemas/Time"}
               seconds_left: {type: number}
               reason: {type: string}
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
-        limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
+        timestamp_uncertainty_seconds: {type: number, description: How late the timestamps of arrivals may be at present}
+        limits:
+          type: array
+          items:
+            type: object
+            required: [name, refused, refusing]
+            properties:
+              name: {type: string, description: The configuration key}
+              limit: {type: integer}
+              used: {type: integer}
+              refused: {type: integer, description: How often it refused something since the detector started}
+              refusing: {type: boolean, description: Whether it refused something within the last minute}
+        state_store:
+          type: object
+          required: [folder, events]
+          properties:
+            folder: {type: string}
+            events: {type: integer}
+            lost: {type: string, description: Why the detector no longer persists its state}
+        overrides:
+          type: object
+          description: The numbers of groups and of nodes that have their own policies
+          properties: {groups: {type: integer}, nodes: {type: integer}}
+        maintenance: {type: array, description: The nodes of each maintenance window, items: {$ref: "#/components/schemas/Selection"}}
+        http_failure: {type: string, description: Why the detector serves no HTTP at its default port}
+        security:
+          type: object
+          properties:
+            key: {type: string, description: The fingerprint of the detector's key}
+            insecure: {type: boolean}
+            refused: {$ref: "#/components/schemas/Counts", description: What it refused since it started}
+            refusing: {type: boolean, description: Whether it refused something in the last ten minutes}
+            problems: {$ref: "#/components/schemas/Texts", description: What is wrong with its role files}
+        gossip: {$ref: "#/components/schemas/Gossip"}
+        cluster: {$ref: "#/components/schemas/Cluster"}
         open_incidents: {type: integer}
         advice: {type: array, items: {type: string}}
         problems:
@@ -736,7 +836,36 @@ components:
           description: What is wrong at present
           items: {type: object, required: [kind, text], properties: {kind: {type: string}, text: {type: string}, node: {type: string}}}
         alert_scope: {type: string, description: The name of this detector in the keys of its alerts}
-        receivers: {type: array, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
+        receivers: {type: array, items: {$ref: "#/components/schemas/Receiver"}}
+    Gossip:
+      type: object
+      description: Only from `phi gossip`
+      properties:
+        cluster: {type: string}
+        agents: {type: integer, description: Number of other agents that it knows}
+        configured_interval_seconds: {type: number}
+        interval_seconds: {type: number, description: The interval in force}
+        refused: {$ref: "#/components/schemas/Counts", description: Messages of other agents that it refused}
+        refusing: {type: boolean, description: Whether it refused something in the last ten minutes}
+        problem: {type: string, description: Why no other agent answers}
+    Cluster:
+      type: object
+      description: Only from a detector of a cluster on etcd
+      properties:
+        name: {type: string}
+        id: {type: string}
+        detector: {type: string, description: The name of this detector}
+        scope: {enum: [local, cluster], description: It is local while the detector takes no part in the verdicts of the cluster}
+        problem: {type: string, description: Why it takes no part}
+        detectors: {type: integer}
+        members: {$ref: "#/components/schemas/Texts", description: The names of the registered detectors}
+        shards: {type: integer, description: How many of the 256 shards this detector watches}
+        nodes: {type: integer, description: Number of nodes in the whole cluster}
+        sender: {type: string, description: The detector that sends the alerts}
+        warning: {type: string, description: What the cluster works around}
+        differences: {$ref: "#/components/schemas/Texts", description: A sentence for each detector with other settings or another version}
+        problems: {$ref: "#/components/schemas/Texts", description: What else is wrong at any detector}
+        silent_carriers: {type: array, description: Those that most detectors find silent, items: {$ref: "#/components/schemas/Carrier"}}
     Incident:
       type: object
       description: docs/reference/events.md describes all fields
@@ -793,7 +922,12 @@ components:
           type: [object, "null"]
           description: The same five times, for each bucket
           required: [trusted_seconds, suspected_seconds, paused_seconds, left_seconds, unknown_seconds]
-          additionalProperties: {$ref: "#/components/schemas/Buckets"}
+          properties:
+            trusted_seconds: {$ref: "#/components/schemas/Buckets"}
+            suspected_seconds: {$ref: "#/components/schemas/Buckets"}
+            paused_seconds: {$ref: "#/components/schemas/Buckets"}
+            left_seconds: {$ref: "#/components/schemas/Buckets"}
+            unknown_seconds: {$ref: "#/components/schemas/Buckets"}
         last_outages:
           type: array
           description: Of a node, the newest first. Each is whole, also if it reaches beyond the range
@@ -809,7 +943,7 @@ components:
         epoch: {type: integer}
         sequence: {type: integer, description: Of the last event}
         summary: {type: string}
-        receivers: {type: array, description: As in the status, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
+        receivers: {type: array, items: {$ref: "#/components/schemas/Receiver"}}
         headline:
           type: object
           description: The answer to "is something wrong?"
@@ -882,8 +1016,8 @@ components:
             ended: {type: string}
             started: {type: string}
             due: {type: string}
-        pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
-        alert_pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
+        pause: {$ref: "#/components/schemas/Pause"}
+        alert_pause: {$ref: "#/components/schemas/Pause"}
         levels: {type: object, additionalProperties: {$ref: "#/components/schemas/Level"}}
     Level:
       type: object
@@ -900,6 +1034,7 @@ components:
         budget_in_force: {type: string}
         budget_schedule: {type: string}
         timeout_reason: {type: string}
+        interval_seconds: {type: number, description: The interval in which the bounds of the policy are counted}
         decided_by: {type: string, description: 'What decides the timeout, such as threshold, minimum, or maximum'}
         allows: {$ref: "#/components/schemas/Timeouts"}
     Override:
@@ -916,10 +1051,25 @@ components:
         before: {$ref: "#/components/schemas/Timeouts"}
         undo: {type: string, description: The command that restores the former policy}
         allows: {$ref: "#/components/schemas/Timeouts"}
+        after_day: {$ref: "#/components/schemas/Timeouts", description: After a further day in which the nodes stay as they are}
+        source: {type: string, description: "default, file, environment, option, or tune"}
+        persisted: {$ref: "#/components/schemas/Persisted"}
     Timeouts:
       type: object
       required: [nodes]
-      properties: {nodes: {type: integer}, min_seconds: {type: number}, median_seconds: {type: number}, max_seconds: {type: number}}
+      properties:
+        nodes: {type: integer}
+        min_seconds: {type: number}
+        median_seconds: {type: number}
+        max_seconds: {type: number}
+        at_minimum: {type: integer, description: Number of nodes whose timeout a minimum has raised}
+        at_maximum: {type: integer, description: Number of nodes whose timeout is the maximum}
+        min_phi: {type: number, description: The lowest threshold among the nodes}
+        max_phi: {type: number, description: The highest threshold}
+    Discarded:
+      type: [object, "null"]
+      description: The heartbeats that were discarded since the last accepted one
+      properties: {count: {type: integer}, reason: {type: string}}
     NodeDetail:
       type: object
       required: [at, node, model, levels, sentences, verdicts, has_earlier_arrivals, arrivals, histogram, calibration]
@@ -943,6 +1093,19 @@ components:
           description: How the recent probes of the node have ended
           properties: {count: {type: integer}, failed: {type: integer}, last_error: {type: string}}
         elsewhere: {type: boolean, description: The detector knows the node only from its cluster}
+        votes: {type: object, additionalProperties: {type: string}, description: "In a cluster, each detector's verdict, or why it has no vote"}
+        pause: {$ref: "#/components/schemas/Pause"}
+        disconnected_seconds: {type: number, description: Since the node's connection closed}
+        held_seconds: {type: number, description: Since a hold began to delay the suspicions of its group}
+        discarded: {$ref: "#/components/schemas/Discarded"}
+        detection:
+          type: object
+          description: How soon the first level would suspect the node
+          required: [hang_seconds]
+          properties:
+            hang_seconds: {type: number, description: "From its last heartbeat, if it hangs or is cut off"}
+            kill_seconds: {type: number, description: From a kill of its process}
+        charts: {type: string, description: "HTML for the live page, only in server-sent events"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
         job: {$ref: "#/components/schemas/Job"}
@@ -1054,6 +1217,57 @@ components:
         address: {type: string, description: "The address from which the node was last heard, or the host that its prober checks"}
         forwarded: {type: boolean, description: Present if the address is that of a proxy}
         job: {type: boolean, description: Present if the node sends pings}
-        run: {type: object, description: The due time and the last success of a job}
-        code: {type: string}
+        run:
+          type: object
+          description: The due time and the last success of a job
+          properties:
+            due: {$ref: "#/components/schemas/OptionalTime"}
+            last_success: {$ref: "#/components/schemas/OptionalTime"}
+            started: {$ref: "#/components/schemas/OptionalTime"}
+            failed: {$ref: "#/components/schemas/OptionalTime"}
+            next_deadline: {$ref: "#/components/schemas/Time", description: By when the run after a failed one should have ended}
+            follows_unfinished: {type: boolean, description: Whether the run before the last success never ended}
+            hours_off: {type: integer, description: By how many whole hours the last runs were all late}
+            successes_needed: {type: integer, description: How many successes in a row end a suspicion}
+            output: {type: string, description: What a failed run has printed}
+        incarnation: {type: integer}
+        life: {type: [integer, "null"], description: The number of the node's life. Each accepted restart adds 1}
+        phi: {type: [number, "null"]}
+        silence_seconds: {type: number}
+        expected_seconds: {type: [number, "null"], description: The expected time between heartbeats}
+        samples: {type: integer, description: Number of gaps from which the node's distribution was learned}
+        missing: {type: integer, description: Number of heartbeats of this life that never arrived}
+        budget_in_force: {type: [string, "null"], examples: [1/1000hb]}
+        threshold:
+          type: object
+          properties:
+            policy: {$ref: "#/components/schemas/Policy"}
+            origin: {type: string}
+            phi: {type: [number, "null"], description: The φ that the policy states}
+            effective_phi: {type: number, description: The φ that a silence reaches when the timeout expires}
+            seconds: {type: [number, "null"], description: The timeout}
+        discarded: {$ref: "#/components/schemas/Discarded"}
+        disconnected_seconds: {type: [number, "null"], description: How long before `at` the node's connection closed}
+        grace_seconds: {type: number, description: What is left of the node's time to reconnect}
+        hold:
+          type: [object, "null"]
+          description: The hold that delayed the suspicion
+          properties: {began: {$ref: "#/components/schemas/Time"}, held_seconds: {type: number}, reason: {type: string}}
+        peers:
+          type: [object, "null"]
+          description: What other gossip agents said about the node
+          properties: {answered: {type: integer}, later: {type: integer}, agreed: {type: integer}, required: {type: integer}, delay_seconds: {type: number}}
+        sender_late_seconds: {type: [number, "null"], description: How much later than expected the node sent its last heartbeat}
+        own_late_seconds: {type: number, description: How long after `at` the detector decided}
+        published_late_seconds: {type: number, description: How long the event then waited to be published}
+        scope: {type: [string, "null"], description: "In a transition of a cluster, cluster or local. In mass-silence, the group or all"}
+        carrier: {type: string, description: The silent relay or prober in words, examples: [relay or prober at 10.0.0.5]}
+        carrier_id: {$ref: "#/components/schemas/Carrier", description: In a notice about a carrier}
+        code: {type: string, description: What a notice reports}
+        key: {type: [string, "null"], description: The node key as 16 hexadecimal digits}
+        by: {type: [string, "null"], description: The key or token that acted or was refused}
+        limit: {type: [string, "null"], description: The configuration key of a limit that was reached}
+        numbers: {type: object, additionalProperties: {type: number}, description: Measured values by name}
+        reason: {type: string, description: "Why the node is paused, or why a run or probe failed"}
+        run_output: {type: string, description: What a failed run has printed}
         incident: {$ref: "#/components/schemas/Incident"}
