@@ -11,7 +11,7 @@ final class CallInbox: Sendable {
         var ticket: Ticket?
     }
     /// Wakes the detector loop. It is apart from the calls, so that one wake-up can serve many.
-    let signal: Mailbox<Void>
+    let wakeUp: WakeUp
     private let entries = Mutex<[Entry]>([])
     /// The nodes whose calls the detector has accepted. Their further calls need not wait for it.
     private let admitted = Mutex<Set<NodeKey>>([])
@@ -21,7 +21,7 @@ final class CallInbox: Sendable {
     /// Only a loop that hangs lets so many calls wait.
     private static let maxPending = 20_000
 
-    init() throws(ZeroMQError) { signal = try Mailbox() }
+    init() throws(ZeroMQError) { wakeUp = try WakeUp() }
 
     /// - Returns: Nil if the outcome is passed to `answer` later.
     fileprivate func send(
@@ -41,7 +41,7 @@ final class CallInbox: Sendable {
     var isEmpty: Bool { entries.withLock(\.isEmpty) }
 
     func drain() -> [Entry] {
-        _ = signal.drain()
+        wakeUp.clear()
         return entries.withLock { exchange(&$0, with: []) }
     }
 
@@ -66,7 +66,7 @@ extension ServiceMonitor {
         links.calls.send(call, isLoopStalled: { links.report.turn(at: now).listening == .stalled }, answer: answer)
     }
 
-    package func wakeForCalls() { links.calls.signal.put(()) }
+    package func wakeForCalls() { links.calls.wakeUp.signal() }
 
     /// All calls that reached the machine before this instant were passed on. From the first call on, report that many times a second.
     package func noteCallsRead(until instant: Instant) { links.calls.noteRead(until: instant) }

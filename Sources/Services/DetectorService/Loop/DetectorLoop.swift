@@ -45,7 +45,7 @@ struct DetectorLoop: ~Copyable {
         var loop = EventLoop(until: stop, timer: try DeadlineTimer(), clock: links.clocks.monotonic)
         requestSlot = loop.add(links.requests)
         pingSlot = loop.add(links.pings.mailbox)
-        callSlot = loop.add(links.calls.signal)
+        callSlot = loop.add(fileDescriptor: links.calls.wakeUp.fileDescriptor)
         intake.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.loop = loop
