@@ -106,7 +106,7 @@ def hostile(run):
     for request, reason in [
         (b"\0" + run.random.randbytes(1000), "malformed"), (b"GET /" + b"a" * 10**6 + b" HTTP/1.1\r\n\r\n", "malformed"),
         (b"BREW /livez HTTP/1.1\r\n\r\n", "malformed"), (b"DELETE /livez HTTP/1.1\r\n\r\n", "unknown-method"),
-        (b"GET /none HTTP/1.1\r\n\r\n", "unknown-path"), (b"GET /livez HTTP/1.1\r\n\r\n" * 10_000, "too-large"),
+        (b"GET /none HTTP/1.1\r\n\r\n", "unknown-path"), (b"GET /livez HTTP/1.1\r\n\r\n" * 100 + b"\0", "malformed"),
         (b"GET /metrics HTTP/1.1\r\nContent-Length: 1000000\r\n\r\n" + bytes(10**6), "too-large"),
     ]:
         name = f'phi_http_refusals_total{{reason="{reason}"}}'

@@ -3,8 +3,10 @@ import NIOCore
 import NIOHTTP1
 import NIOHTTPTypes
 
-/// Limits the requests of one connection, in size and in time. Only a heartbeat may be followed by another request, and only after its
-/// response. The body of a ping or a heartbeat may have any size, and is cut.
+/// Limits the requests of one connection, in size and in time, and decides whether it stays open after a response. The body of a ping
+/// or a heartbeat may have any size, and is cut.
+///
+/// A connection stays open only after a heartbeat, or if its client pipelines. Other clients may read until the end of the connection.
 final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     typealias OutboundIn = HTTPResponsePart
     typealias OutboundOut = HTTPResponsePart
@@ -18,7 +20,7 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     private static let responseTime = TimeAmount.seconds(15)
     /// The same for a what-if or a change, which may concern all nodes.
     private static let changeTime = TimeAmount.seconds(75)
-    /// From one heartbeat until the header of the next request. It is longer than the 60 s for which nginx keeps a connection.
+    /// From a response until the header of the next request. It is longer than the 60 s for which nginx keeps a connection.
     private static let keptTime = TimeAmount.seconds(75)
     /// So much of the body of a ping is read at once, in bytes. borgmatic sends 100,000.
     private static let freeSize = 131_072
@@ -26,23 +28,35 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     private static let streamBuffer: SocketOptionValue = 131_072
 
     private let table: ConnectionTable
+    private let gate: InputGate
+    private let requests: RequestQueue
     private var timeout: Scheduled<Void>?
-    /// When the last heartbeat was answered; nil unless the connection is kept for the next one.
+    /// When the last request was answered; nil unless the connection is kept for the next one.
     private var keptSince: NIODeadline?
     /// The last bytes of a ping's body, after those that were passed on.
     private var endOfBody: [UInt8] = []
-    private var (hasRequest, isRefused, isStream, isPing) = (false, false, false, false)
+    private var (isRefused, isStream, isPing) = (false, false, false)
     private var isHeartbeat = false
+    /// Whether the present request says that no other one follows.
+    private var isLastRequest = false
+    /// Whether the present response says that the connection stays open.
+    private var isKept = false
     /// Nil unless a long body must wait before more of it is read.
     private var nextRead: NIODeadline?
     private var bodySize = 0
 
-    init(in table: ConnectionTable) { self.table = table }
+    init(in table: ConnectionTable, turns: LoopTurns) {
+        self.table = table
+        gate = InputGate(turns)
+        requests = RequestQueue(behind: gate)
+    }
 
     func handlerAdded(context: ChannelHandlerContext) {
         let pipeline = context.pipeline.syncOperations
         guard let decoder = try? pipeline.handler(type: ByteToMessageHandler<HTTPRequestDecoder>.self) else { return }
-        try? pipeline.addHandler(ClosingMarker(), position: .after(decoder))
+        try? pipeline.addHandler(gate, position: .before(decoder))
+        try? pipeline.addHandler(requests, position: .after(decoder))
+        try? pipeline.addHandler(MessageFraming(), position: .after(requests))
     }
 
     func channelActive(context: ChannelHandlerContext) {
@@ -62,12 +76,14 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         guard !isRefused else { return }
         switch unwrapInboundIn(data) {
         case .head(var head):
-            guard !hasRequest else { return refuseSecondRequest(context) }
-            hasRequest = true
+            bodySize = 0
+            endOfBody.removeAll()
+            isLastRequest = head.headerFields[.connection] == "close"
             isHeartbeat = HeartbeatURL.matches(head.path)
             if !isHeartbeat {
                 keptSince = nil
-                head.headerFields[.connection] = "close"
+                // Otherwise Hummingbird would close the connection, and might not wait until the response is sent.
+                head.headerFields[.connection] = nil
             }
             if keptSince == nil {
                 close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
@@ -101,27 +117,48 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.eventLoop.assumeIsolated().scheduleTask(deadline: time) { context.read() }
     }
 
-    // MARK: Heartbeats
-
     /// The whole request of a heartbeat has arrived.
     func noteCall(on channel: any Channel) { table.noteRequest(on: channel, isBrief: true) }
 
-    /// Returns whether the connection may stay open after the response to its heartbeat.
-    func keep(_ channel: any Channel) -> Bool {
-        guard !isRefused, table.keep(channel) else { return false }
+    // MARK: After a response
+
+    /// Decides whether the connection stays open after the present response. The response must say so.
+    func keep(_ channel: any Channel, hasAcceptedHeartbeat: Bool) -> Bool {
+        let isWanted = hasAcceptedHeartbeat || requests.isPipelined
+        isKept = isWanted && !isLastRequest && !isRefused && !isStream && table.keep(channel)
+        return isKept
+    }
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        let channel = context.channel
+        switch unwrapOutboundIn(data) {
+        case .head(var head) where !isHeartbeat:
+            if keep(channel, hasAcceptedHeartbeat: false) { head.headerFields[.connection] = "keep-alive" }
+            context.write(wrapOutboundOut(.head(head)), promise: promise)
+        case .head, .body: context.write(data, promise: promise)
+        case .end where isKept && !requests.isPipelined && channel.isWritable:
+            // The usual heartbeat needs no promise.
+            context.write(data, promise: promise)
+            endResponse(on: channel)
+        case .end:
+            // Nothing more is read until the system has taken the response, so a client that does not read cannot fill the memory.
+            let written = context.write(data)
+            written.cascade(to: promise)
+            written.assumeIsolated().whenSuccess { self.endResponse(on: channel) }
+        }
+    }
+
+    private func endResponse(on channel: any Channel) {
+        guard exchange(&isKept, with: false) else {
+            // Closing both halves with unread input resets the connection, and the client may lose the response (RFC 9112, section 9.6).
+            let hasReadAll = isHeartbeat && !requests.isPipelined
+            return channel.close(mode: hasReadAll ? .all : .output, promise: nil)
+        }
+        if !isHeartbeat { table.noteResponse(on: channel) }
         let wasKept = keptSince != nil
         keptSince = channel.eventLoop.now
         if !wasKept { closeWhenIdle(channel) }
-        return true
-    }
-
-    /// The response to a heartbeat is about to be sent. Returns false if the connection has broken a limit meanwhile.
-    func awaitNextRequest() -> Bool {
-        guard !isRefused else { return false }
-        hasRequest = false
-        bodySize = 0
-        endOfBody.removeAll()
-        return true
+        requests.proceed()
     }
 
     /// One timer serves many heartbeats, because cancelling a timer takes longer with each connection.
@@ -158,13 +195,6 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.fireErrorCaught(error)
     }
 
-    /// A heartbeat still gets its response. The client must send the second request again (RFC 9112, section 9.3.2).
-    private func refuseSecondRequest(_ context: ChannelHandlerContext) {
-        guard isHeartbeat else { return refuseAsTooLarge(context) }
-        isRefused = true
-        table.count(.tooLarge)
-    }
-
     private func refuseAsTooLarge(_ context: ChannelHandlerContext) {
         isRefused = true
         table.count(.tooLarge)
@@ -177,19 +207,5 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
             table.count(.timeout)
             channel.close(promise: nil)
         }
-    }
-}
-
-/// Adds `Connection: close` to each request that no other one can follow. Later handlers do not see the version, and a client of
-/// HTTP/1.0 waits for the end of the connection. After a request for an upgrade, which Java sends by default, NIO's decoder stops.
-private final class ClosingMarker: ChannelInboundHandler, RemovableChannelHandler {
-    typealias InboundIn = HTTPServerRequestPart
-    typealias InboundOut = HTTPServerRequestPart
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard case .head(var head) = unwrapInboundIn(data), !head.isKeepAlive || head.headers.contains(name: "upgrade")
-        else { return context.fireChannelRead(data) }
-        head.headers.replaceOrAdd(name: "connection", value: "close")
-        context.fireChannelRead(wrapInboundOut(.head(head)))
     }
 }

@@ -6,7 +6,8 @@ import Synchronization
 ///
 /// At the limit, new connections wait, because cron jobs all start in the same second. But idle or slow clients must not lock out a
 /// health check. So a connection that has not sent its request within a second makes room, and so do the oldest of many that wait
-/// for a large response. Senders of heartbeats may keep three quarters of the connections, and further ones connect for each heartbeat.
+/// for a large response. Senders of heartbeats and clients that pipeline may keep three quarters of the connections. Further ones
+/// connect for each request.
 final class ConnectionTable: Sendable {
     enum Refusal: String, CaseIterable, Sendable {
         case malformed, timeout, displaced, listeners
@@ -25,7 +26,7 @@ final class ConnectionTable: Sendable {
         var idle: [ObjectIdentifier: (channel: any Channel, since: NIODeadline)] = [:]
         /// Those that wait for a response or read it, except for pings and health checks. The oldest first.
         var queries: [any Channel] = []
-        /// Those that stay open between heartbeats.
+        /// Those that stay open between requests.
         var kept: Set<ObjectIdentifier> = []
         /// The limit on all connections, when it was last computed.
         var limit = 0
@@ -110,7 +111,7 @@ final class ConnectionTable: Sendable {
         return limit
     }
 
-    /// Returns whether there is room to keep a connection open until its next heartbeat.
+    /// Returns whether there is room to keep a connection open until its next request.
     func keep(_ channel: any Channel) -> Bool {
         let id = ObjectIdentifier(channel)
         if !connections.withLock({ $0.kept.contains(id) }) { updateLimit() }
@@ -147,6 +148,9 @@ final class ConnectionTable: Sendable {
         }
         if let displaced { displace(displaced) }
     }
+
+    /// The system has taken the whole response of a connection that is kept.
+    func noteResponse(on channel: any Channel) { connections.withLock { $0.queries.removeAll { $0 === channel } } }
 
     private func displace(_ channel: any Channel) {
         remove(channel)

@@ -24,14 +24,15 @@ package final class HTTPServer: Sendable {
         }
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
         let admission = Admission(access, at: address)
-        let progress = CallProgress(of: detector)
-        let batches = CallBatches(of: detector, progress)
+        let turns = HTTPThread.shared.turns
+        let progress = CallProgress(of: detector, turns: turns)
+        let batches = CallBatches(of: detector, progress, turns: turns)
         let heartbeats = HeartbeatRoute(of: detector, admission, access)
         let server = Server(
             childChannelSetup: Self.channel(
                 Routes(of: detector, connections, admission), PingRoutes(of: detector, admission, access), connections
             ) {
-                let limits = ConnectionLimits(in: connections)
+                let limits = ConnectionLimits(in: connections, turns: turns)
                 return [limits, HeartbeatHandler(heartbeats, limits, batches)]
             },
             configuration: ServerConfiguration(
@@ -139,9 +140,10 @@ extension HTTPRequest {
 /// The one thread of the sockets and tasks of HTTP. It has the usual priority, or pings and health checks would starve on a busy host.
 final class HTTPThread: TaskExecutor {
     static let shared = HTTPThread()
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let turns = LoopTurns()
+    let group: MultiThreadedEventLoopGroup
 
-    private init() {}
+    private init() { group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: turns) }
 
     func enqueue(_ job: UnownedJob) { group.next().execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
 }

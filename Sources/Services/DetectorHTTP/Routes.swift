@@ -152,6 +152,7 @@ struct Routes: Sendable {
             return ResponseBody { writer in
                 var stream = stream
                 try await stream.run { try await writer.write($0) }
+                try await writer.finish(nil)
             }
         }
         let broadcasts = options.wantsCluster && isInCluster ? clusterBroadcasts : ownBroadcasts
@@ -159,6 +160,7 @@ struct Routes: Sendable {
         return ResponseBody { writer in
             var stream = stream
             try await stream.run { try await writer.write($0) }
+            try await writer.finish(nil)
         }
     }
 }

@@ -50,7 +50,6 @@ def test_a_connection_carries_heartbeats_and_then_one_other_request(run):
     CALL.replace(b"1.1", b"1.0"),
     CALL.replace(b"Host", b"Connection: Close\r\nHost"),
     CALL.replace(b"Host", b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA\r\nHost"),
-    CALL * 3,
 ])
 def test_a_connection_that_cannot_go_on_is_answered_and_closed(run, request_bytes):
     detector = HTTPDetector(run)

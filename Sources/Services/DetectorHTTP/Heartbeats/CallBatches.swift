@@ -1,13 +1,12 @@
 import NIOCore
 import PhiAccrual
 import PhiEventLoop
-import PhiPlatform
 import Synchronization
 
 /// Lets frequent calls gather, because waking the server's thread and the detector's costs several times as much as a call.
 ///
-/// The detector is woken once for all calls that the server has read together. If calls are frequent, the server's thread then sleeps
-/// for a few milliseconds, by the same rule as the detector loop. It does not sleep while new connections arrive, because each of
+/// The detector is woken once for all calls that the server has read together. If calls are frequent, the server's loop then rests
+/// for a few milliseconds, by the same rule as the detector loop. It does not rest while new connections arrive, because each of
 /// them needs several turns of the thread.
 final class CallBatches: Sendable {
     private struct Batch {
@@ -22,11 +21,13 @@ final class CallBatches: Sendable {
     }
     private let detector: ServedDetector
     private let progress: CallProgress
+    private let turns: LoopTurns
     private let state = Mutex(State())
 
-    init(of detector: ServedDetector, _ progress: CallProgress) {
+    init(of detector: ServedDetector, _ progress: CallProgress, turns: LoopTurns) {
         self.detector = detector
         self.progress = progress
+        self.turns = turns
     }
 
     /// A call was passed to the detector.
@@ -53,7 +54,6 @@ final class CallBatches: Sendable {
             let end = state.rests.rest(after: batch.calls, shortestInterval: batch.shortestInterval, since: batch.start)
             return exchange(&state.acceptedConnections, with: accepted) == accepted ? end : nil
         }
-        guard let time = restEnd.map({ $0 - MonotonicClock.now }), time > .zero else { return }
-        usleep(UInt32(clamping: time.nanoseconds / 1000))
+        if let restEnd { turns.rest(until: restEnd) }
     }
 }

@@ -5,8 +5,9 @@ import Synchronization
 
 /// Tells the detector until when the server has read all calls, so that no node is blamed for the time that its call has waited.
 ///
-/// A call can wait in two places. The thread may be busy: then this type's timer is late too. Or the call's connection has not been
-/// accepted yet: `AcceptQueue` follows that. The timer starts with the first call, so that other detectors stay asleep.
+/// A call can wait in two places. The thread may be busy: then this type's timer is late too, or finds the loop in the same turn.
+/// Or the call's connection has not been accepted yet: `AcceptQueue` follows that. The timer starts with the first call, so that other
+/// detectors stay asleep.
 final class CallProgress: ChannelInboundHandler, Sendable {
     typealias InboundIn = any Channel
 
@@ -14,15 +15,21 @@ final class CallProgress: ChannelInboundHandler, Sendable {
         var listener: (any Channel)?
         var isRunning = false
         var accepted = 0
+        /// The turn of the loop in which the timer last fired.
+        var lastTurn: Int?
         var queue = AcceptQueue()
     }
     private let detector: ServedDetector
+    private let turns: LoopTurns
     private let state = Mutex(State())
 
     /// The detector tolerates a delay of three such intervals, and a little more.
     private static let interval = TimeAmount.milliseconds(40)
 
-    init(of detector: ServedDetector) { self.detector = detector }
+    init(of detector: ServedDetector, turns: LoopTurns) {
+        self.detector = detector
+        self.turns = turns
+    }
 
     func handlerAdded(context: ChannelHandlerContext) {
         let listener = context.channel
@@ -45,7 +52,9 @@ final class CallProgress: ChannelInboundHandler, Sendable {
         }
         listener?.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.interval) { [self] task in
             guard let listener, listener.isActive else { return task.cancel() }
-            guard let monitor = detector.monitor else { return }
+            let turn = turns.count
+            let hasReadSockets = state.withLock { exchange(&$0.lastTurn, with: turn) != turn }
+            guard hasReadSockets, let monitor = detector.monitor else { return }
             let now = monitor.now
             listener.tcpTimes.whenComplete { [self] times in
                 let waiting = (try? times.get())?.waitingConnections ?? 0

@@ -2,6 +2,7 @@ import HTTPTypes
 import NIOCore
 import NIOHTTPTypes
 import PhiDetectorService
+import PhiEventLoop
 
 /// Answers the calls of `/heartbeat` on one connection, and passes all other requests on.
 ///
@@ -17,8 +18,8 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
         case idle
         case reading(HTTPRequest)
         case waitingForDetector
-        /// The response is written, and is sent when all that has arrived is read.
-        case answered(keepsConnection: Bool)
+        /// The response is sent when all that has arrived is read, because it depends on whether another request follows.
+        case concluded(HTTPRequest.Method, refusal: Failure?)
     }
     private let route: HeartbeatRoute
     private let limits: ConnectionLimits
@@ -26,11 +27,10 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
     private var state = State.idle
     private var body: [UInt8] = []
     private var lastChecked: HeartbeatRoute.Checked?
-    /// Whether the client has closed its half of the connection.
-    private var hasInputEnded = false
 
     private static let ok = ByteBuffer(staticString: "OK\n")
-    private static let okAndKept = head(.ok, "text/plain; charset=utf-8", length: ok.readableBytes, isKept: true)
+    private static let okAndKept = DatedHead(head(.ok, "text/plain; charset=utf-8", of: ok, isKept: true))
+    private static let okAndClosed = DatedHead(head(.ok, "text/plain; charset=utf-8", of: ok, isKept: false))
 
     init(_ route: HeartbeatRoute, _ limits: ConnectionLimits, _ batches: CallBatches) {
         self.route = route
@@ -54,39 +54,28 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
         context.fireChannelReadComplete()
     }
 
-    /// Hummingbird would close the connection at once, before the detector has answered.
-    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        guard event as? ChannelEvent == .inputClosed else { return context.fireUserInboundEventTriggered(event) }
-        hasInputEnded = true
-        sendResponse(context)
-        if case .waitingForDetector = state { return }
-        context.fireUserInboundEventTriggered(event)
-    }
-
     private func accept(_ request: HTTPRequest, _ context: ChannelHandlerContext) {
         limits.noteCall(on: context.channel)
         defer { body.removeAll() }
         if let checked = lastChecked, route.holds(checked, for: request) {
-            return pass(checked, of: request, isRepeated: true, context)
+            return pass(checked, isRepeated: true, context)
         }
         do {
             let checked = try route.check(request, body: body, from: context.remoteAddress?.ipAddress)
             lastChecked = checked
-            pass(checked, of: request, isRepeated: false, context)
+            pass(checked, isRepeated: false, context)
         } catch {
-            refuse(request, with: Failure(error), context)
+            state = .concluded(request.method, refusal: Failure(error))
         }
     }
 
-    private func pass(
-        _ checked: HeartbeatRoute.Checked, of request: HTTPRequest, isRepeated: Bool, _ context: ChannelHandlerContext
-    ) {
+    private func pass(_ checked: HeartbeatRoute.Checked, isRepeated: Bool, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let handler = NIOLoopBound(self, eventLoop: loop)
         let boundContext = NIOLoopBound(context, eventLoop: loop)
         let outcome = route.send(checked) { outcome in
             loop.execute {
-                handler.value.conclude(checked, of: request, as: outcome, isRepeated: false, boundContext.value)
+                handler.value.conclude(checked, as: outcome, isRepeated: false)
                 handler.value.sendResponse(boundContext.value)
             }
         }
@@ -95,59 +84,45 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
             state = .waitingForDetector
             return
         }
-        conclude(checked, of: request, as: outcome, isRepeated: isRepeated, context)
+        conclude(checked, as: outcome, isRepeated: isRepeated)
     }
 
     // MARK: Answering
 
-    private func conclude(
-        _ checked: HeartbeatRoute.Checked, of request: HTTPRequest, as outcome: PingOutcome, isRepeated: Bool,
-        _ context: ChannelHandlerContext
-    ) {
-        if let failure = Failure(outcome, shardAdvice: "call every detector, and ignore this answer") {
-            return refuse(request, with: failure, context)
-        }
-        if !isRepeated { route.noteAdmission(of: checked) }
-        let isKept = !hasInputEnded && request.headerFields[.connection] != "close" && limits.keep(context.channel)
-        let head =
-            isKept
-            ? Self.okAndKept : Self.head(.ok, "text/plain; charset=utf-8", length: Self.ok.readableBytes, isKept: false)
-        write(head, Self.ok, for: request, context)
-        state = .answered(keepsConnection: isKept)
-    }
-
-    private func refuse(_ request: HTTPRequest, with failure: Failure, _ context: ChannelHandlerContext) {
-        let json = ByteBuffer(bytes: failure.json)
-        var head = Self.head(failure.status, "application/json", length: json.readableBytes, isKept: false)
-        head.headerFields.append(contentsOf: failure.senderFields)
-        write(head, json, for: request, context)
-        state = .answered(keepsConnection: false)
-    }
-
-    private func write(
-        _ head: HTTPResponse, _ body: ByteBuffer, for request: HTTPRequest, _ context: ChannelHandlerContext
-    ) {
-        context.write(wrapOutboundOut(.head(head)), promise: nil)
-        if request.method != .head { context.write(wrapOutboundOut(.body(body)), promise: nil) }
+    private func conclude(_ checked: HeartbeatRoute.Checked, as outcome: PingOutcome, isRepeated: Bool) {
+        let refusal = Failure(outcome, shardAdvice: "call every detector, and ignore this answer")
+        if refusal == nil, !isRepeated { route.noteAdmission(of: checked) }
+        state = .concluded(checked.request.method, refusal: refusal)
     }
 
     private func sendResponse(_ context: ChannelHandlerContext) {
-        guard case .answered(let keepsConnection) = state else { return }
+        guard case .concluded(let method, let refusal) = state else { return }
         state = .idle
-        // A client that does not read its answers must not fill the memory.
-        if keepsConnection, context.channel.isWritable, limits.awaitNextRequest() {
-            return context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-        }
-        context.writeAndFlush(wrapOutboundOut(.end(nil))).whenComplete { [channel = context.channel] _ in
-            channel.close(promise: nil)
-        }
+        let isKept = limits.keep(context.channel, hasAcceptedHeartbeat: refusal == nil)
+        let (head, body) = Self.response(refusal: refusal, isKept: isKept)
+        context.write(wrapOutboundOut(.head(head)), promise: nil)
+        if method != .head { context.write(wrapOutboundOut(.body(body)), promise: nil) }
+        context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
     }
 
-    private static func head(_ status: HTTPResponse.Status, _ type: String, length: Int, isKept: Bool) -> HTTPResponse {
+    private static func response(refusal: Failure?, isKept: Bool) -> (head: HTTPResponse, body: ByteBuffer) {
+        guard let refusal else {
+            let dated = isKept ? okAndKept : okAndClosed
+            return (dated.head(at: HTTPDate(unixNanoseconds: WallClock.now)), ok)
+        }
+        let json = ByteBuffer(bytes: refusal.json)
+        var head = head(refusal.status, "application/json", of: json, isKept: isKept)
+        head.headerFields.append(contentsOf: refusal.senderFields)
+        return (head, json)
+    }
+
+    private static func head(_ status: HTTPResponse.Status, _ type: String, of body: ByteBuffer, isKept: Bool)
+        -> HTTPResponse
+    {
         var head = HTTPResponse(
             status: status,
             headerFields: [
-                .contentType: type, .contentLength: "\(length)", .cacheControl: "no-store",
+                .contentType: type, .contentLength: "\(body.readableBytes)", .cacheControl: "no-store",
                 .connection: isKept ? "keep-alive" : "close", .xContentTypeOptions: "nosniff",
             ])
         // Without this hint, Node.js closes a connection that has been idle for four seconds.

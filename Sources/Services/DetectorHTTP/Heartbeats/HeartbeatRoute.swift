@@ -8,7 +8,7 @@ import PhiRoles
 struct HeartbeatRoute: Sendable {
     /// A request that was found valid and allowed.
     struct Checked: Sendable {
-        fileprivate let request: HTTPRequest
+        let request: HTTPRequest
         fileprivate let call: HeartbeatCall
         fileprivate let holder: AccessRules.Holder?
         /// The version of the rules that have allowed it.
