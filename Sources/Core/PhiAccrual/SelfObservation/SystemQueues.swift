@@ -15,7 +15,7 @@ package struct UnreadBytes: Hashable, Sendable {
 /// A thread of libzmq moves heartbeats from the system's queues to the sockets. If that thread is short of processor time, the
 /// sockets report “nothing more” while megabytes wait. The queues of a busy connection are hardly ever empty, so this does not wait
 /// for that. It notes where they end at one instant, and waits until they were read that far.
-struct SystemQueues {
+package struct SystemQueues: Sendable {
     /// Bytes that wait longer show that the detector does not keep up. Its full queues then hold up the senders, which delay or drop
     /// heartbeats where the detector cannot see it. A shorter wait is usual on a busy machine.
     private static let toleratedWait: Duration = .milliseconds(100)
@@ -29,18 +29,18 @@ struct SystemQueues {
     }
 
     /// What had arrived until this instant was read.
-    private(set) var readUntil: Instant
+    package private(set) var readUntil: Instant
     /// Since when bytes wait for longer than is tolerated; nil if the detector keeps up.
     private(set) var behindSince: Instant?
     private var mark: Mark?
 
-    init(at now: Instant) { readUntil = now }
+    package init(at now: Instant) { readUntil = now }
 
     /// When the bytes that it waits for were noted; nil if it waits for none.
     var waitingSince: Instant? { mark?.at }
 
     /// - Parameter unread: What waited at `now`. A connection that is left out has nothing, or is closed.
-    mutating func note(_ unread: [UnreadBytes], at now: Instant) {
+    package mutating func note(_ unread: [UnreadBytes], at now: Instant) {
         guard !unread.isEmpty else {
             self = SystemQueues(at: now)
             return

@@ -67,31 +67,19 @@ final class CallProgress: ChannelInboundHandler, Sendable {
 
 /// Until when all connections were accepted and read. Pure.
 ///
-/// The kernel's queue of a busy server is hardly ever empty, so this does not wait for that. It notes how many connections have arrived
-/// at one instant, and waits until so many were accepted.
+/// The kernel's queue of connections is followed like a queue of bytes: each connection has the next position in it.
 struct AcceptQueue {
-    private struct Mark {
-        var at: Instant
-        var arrived: Int
-    }
-    private var mark: Mark?
-    private var acceptedUntil: Instant?
+    private var queues: SystemQueues?
 
     /// - Parameters:
     ///   - waiting: The number of connections in the kernel's queue.
     ///   - accepted: The number of connections that were accepted so far.
     /// - Returns: Until when everything was read. That is as far as connections had been accepted at the last call.
     mutating func note(waiting: Int, accepted: Int, at now: Instant) -> Instant {
-        let readUntil = acceptedUntil ?? now
-        acceptedUntil = readUntil
-        if accepted >= mark?.arrived ?? 0 {
-            acceptedUntil = max(readUntil, mark?.at ?? readUntil)
-            mark = Mark(at: now, arrived: accepted + waiting)
-        }
-        if waiting == 0 {
-            acceptedUntil = now
-            mark = nil
-        }
+        if queues == nil { queues = SystemQueues(at: now) }
+        let readUntil = queues?.readUntil ?? now
+        let unread = UnreadBytes(connection: 0, positions: UInt64(accepted)..<UInt64(accepted + waiting))
+        queues?.note(waiting > 0 ? [unread] : [], at: now)
         return readUntil
     }
 }
