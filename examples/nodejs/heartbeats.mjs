@@ -9,6 +9,15 @@ const headers = process.env.PHI_TOKEN ? { Authorization: `Bearer ${process.env.P
 const life = `${Date.now()}-${process.pid}`;
 
 /**
+ * A promise that fails when the signal is aborted. In Node.js 18, fetch can miss the abort after a garbage collection, and then waits on.
+ * @param {AbortSignal} signal
+ * @returns {Promise<never>}
+ */
+function aborted(signal) {
+    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+}
+
+/**
  * Starts heartbeats in the background. They stop if the event loop is blocked, so Phi also finds a program that hangs.
  * @param {string} url
  * @returns {() => Promise<void>} A function that stops the heartbeats, and says goodbye.
@@ -26,8 +35,9 @@ function startHeartbeats(url) {
         target.searchParams.set("life", life);
         let problem = "";
         try {
-            const response = await fetch(target, { method: "POST", headers, signal: timeLimit.signal });
-            const answer = await response.text();
+            const timeIsUp = aborted(timeLimit.signal);
+            const response = await Promise.race([fetch(target, { method: "POST", headers, signal: timeLimit.signal }), timeIsUp]);
+            const answer = await Promise.race([response.text(), timeIsUp]);
             if (!response.ok) problem = `status ${response.status}: ${answer}`;
         } catch (error) {
             problem = String(error.cause ?? error);

@@ -80,6 +80,15 @@ class MemberTable {
 }
 
 /**
+ * A promise that fails when the signal is aborted. In Node.js 18, fetch can miss the abort after a garbage collection, and then waits on.
+ * @param {AbortSignal} signal
+ * @returns {Promise<never>}
+ */
+function aborted(signal) {
+    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+}
+
+/**
  * Reads one connection until it fails.
  * @param {string} url
  * @param {MemberTable} table
@@ -90,9 +99,9 @@ async function readStream(url, table) {
     const startTimer = () => setTimeout(() => connection.abort(), 5000);
     let timer = startTimer();
     try {
-        const response = await fetch(url, { headers, signal: connection.signal });
+        const response = await Promise.race([fetch(url, { headers, signal: connection.signal }), aborted(connection.signal)]);
         if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`);
-        const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+        const reader = response.body.pipeThrough(new TextDecoderStream(), { signal: connection.signal }).getReader();
         table.beginConnection();
         let unfinished = "";
         for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
