@@ -17,7 +17,7 @@ jobs:
     container:
       image: swift:6.3-bookworm
       # As in ci.yml. The trial of the packages needs mounts too.
-      options: --privileged --init --shm-size=4g
+      options: --privileged --init --tmpfs /dev/shm:exec,size=4g
     steps:
       - uses: actions/checkout@v5
         with:
@@ -25,12 +25,13 @@ jobs:
           persist-credentials: false
       - run: git config --system --add safe.directory '*' # the checkout belongs to a user outside the container
       # The wheel bundles this system's libraries, and Debian offers the sources only of their present versions.
-      - run: apt-get update -q && apt-get upgrade -qy && apt-get install -qy --no-install-recommends dpkg-dev iproute2 procps python3
+      - run: apt-get update -q && apt-get upgrade -qy && apt-get install -qy --no-install-recommends iproute2 procps python3
         env:
           DEBIAN_FRONTEND: noninteractive
-      # The tests resolve the Swift packages, and the release then links these versions.
+      # The release must link the versions of the Swift packages on which the tests run.
+      - run: swift package resolve && cp Package.resolved "$RUNNER_TEMP/tested.resolved"
       - run: .ci/run
-      - run: tools/draft build "$GITHUB_REF_NAME"
+      - run: tools/draft build "$GITHUB_REF_NAME" --tested "$RUNNER_TEMP/tested.resolved"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
