@@ -8,17 +8,30 @@ import sys
 import tempfile
 from pathlib import Path
 
-# What debootstrap made, for each release. It can be removed at any time.
+# What mmdebstrap made, for each release. It can be removed at any time.
 ORIGINALS = Path("/var/cache/phi-debian-roots")
 
 
-def original(release: str, own_release: str) -> Path:
-    """It comes from the mirror that this machine uses, once."""
+def mirrors(release: str) -> list[str]:
+    """Lines for sources.list: the release, its updates, and its security fixes, from the mirrors that this machine uses."""
+    own_release = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    lines = []
+    for suffix in ("", "-updates", "-security"):
+        query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {own_release}{suffix}"]
+        addresses = subprocess.check_output(query, text=True).split()
+        lines += [f"deb {address} {release}{suffix} main" for address in addresses[:1]]
+    return lines
+
+
+def original(release: str) -> Path:
+    """It is made once. It reaches the mirrors through this machine's proxy for apt, if there is one."""
     if not (ORIGINALS / release).exists():
-        sources = subprocess.check_output(["apt-get", "indextargets", "--format", "$(REPO_URI)", f"Release: {own_release}"], text=True).split()
         ORIGINALS.mkdir(exist_ok=True)
         unfinished = tempfile.mkdtemp(dir=ORIGINALS)
-        subprocess.run(["debootstrap", "--variant=minbase", release, unfinished, *sources[:1]], check=True, stdout=subprocess.DEVNULL)
+        proxies = subprocess.check_output(["apt-config", "dump", "--no-empty", "Acquire::http::Proxy", "Acquire::https::Proxy"], text=True)
+        options = ["--quiet", "--variant=minbase", *(f"--aptopt={line}" for line in proxies.splitlines())]
+        # If mmdebstrap is killed, its mounts end with the namespace.
+        subprocess.run(["unshare", "--mount", "mmdebstrap", *options, release, unfinished, *mirrors(release)], check=True, stdin=subprocess.DEVNULL)
         os.rename(unfinished, ORIGINALS / release)
     return ORIGINALS / release
 
@@ -26,11 +39,11 @@ def original(release: str, own_release: str) -> Path:
 class DebianRoot:
     def __init__(self, folder, packages=(), release=None):
         """Without a release, it has that of this machine."""
-        if os.geteuid() != 0 or not shutil.which("debootstrap"):
-            sys.exit("a new system needs root and debootstrap: apt-get install debootstrap")
+        if os.geteuid() != 0 or not shutil.which("mmdebstrap"):
+            sys.exit("a new system needs root and mmdebstrap: apt-get install mmdebstrap")
         self.folder = folder
         own_release = platform.freedesktop_os_release()["VERSION_CODENAME"]
-        subprocess.run(["cp", "-aT", original(release or own_release, own_release), folder], check=True)
+        subprocess.run(["cp", "-aT", original(release or own_release), folder], check=True)
         folder.chmod(0o755)
         for name in ("hosts", "resolv.conf"):
             shutil.copy(f"/etc/{name}", folder / "etc")

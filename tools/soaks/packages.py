@@ -1,8 +1,8 @@
 """Installs the Debian packages into an empty root, inspects them, and purges them. machine.py runs their units. Installs and
 runs the wheel. With --dist FOLDER, it tests the packages there, and builds none.
 
-The short form uses 'dpkg --root' and this machine's libraries. The full form uses new systems from debootstrap, and needs root.
-It also runs lintian, and the last stage of the Dockerfile.
+The short form uses 'dpkg --root' and this machine's libraries. The full form uses new systems from mmdebstrap, and needs root.
+It also runs lintian, and builds and starts the container image.
 Programs of a debug build use Swift's libraries where the toolchain has them. tools/release checks that those of a release do not.
 """
 import argparse
@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from debian_root import DebianRoot
 from live import ROOT, Run, call, require
 from packaged.certificates import check_certificates
-from packaged.image import check_image
+from packaged.container import check_image
 from packaged.wheel import Installation, check_contents, check_demo, check_process, check_removal, check_time_zones
 
 
@@ -159,13 +159,10 @@ def wheel(run: Run) -> None:
 
 
 def image(run: Run) -> None:
-    """the last stage of the Dockerfile runs as process 1"""
+    """buildah builds the container image from the packages, and its detector runs as process 1"""
     if run.short:
         return print("  only in the full form")
-    for file in files(run, "*.deb"):
-        (run.folder / "dist").mkdir(exist_ok=True)
-        shutil.copy(file, run.folder / "dist")
-    check_image(run, run.folder / "dist")
+    check_image(run, files(run, "*.deb"))
 
 
 parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
