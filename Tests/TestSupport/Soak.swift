@@ -29,7 +29,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case machine  // follows the manual under a real systemd in two QEMU guests; it needs root, and has no short form
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
-    case packages  // inspects the Debian packages, and runs the wheel: in an empty folder, or in a new system
+    case packages  // tries the Debian packages and the wheel; in full in new systems, and also the container image
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
@@ -39,6 +39,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case store  // drives a state store through faults, beside a detector that never stops: 20 or 1,000 times
     case twins  // simulates one detector beside three that fail, and compares them: 48 times, or with 500 new seeds
     case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
+    case workflows  // runs the steps of GitHub's workflows in a new system; it needs root, and has no short form
 
     private static let environment = ProcessInfo.processInfo.environment
     /// Name of the soak that `tools/soak` runs; nil in a run of all tests.
