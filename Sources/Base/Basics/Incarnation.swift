@@ -17,9 +17,12 @@ package enum Incarnation {
     /// Whether the two numbers say which start came first.
     package static func areOrdered(_ a: UInt32, _ b: UInt32) -> Bool { !isHash(a) && !isHash(b) }
 
-    /// Whether the first start is known to be earlier than the second one. The incarnation 0 stands for a node that was only
-    /// expected, so it precedes all others.
-    package static func precedes(_ a: UInt32, _ b: UInt32) -> Bool { a < b && (a == 0 || areOrdered(a, b)) }
+    /// Whether the first start is known to be earlier than the second one.
+    package static func precedes(_ a: UInt32, _ b: UInt32) -> Bool { a < b && areOrdered(a, b) }
+
+    /// The same for votes. A detector that has only expected a node votes on the incarnation 0, which must not displace any start.
+    /// Elsewhere 0 has no order beside a hash, because a sender over HTTP that names no life has it too.
+    package static func precedesInVotes(_ a: UInt32, _ b: UInt32) -> Bool { a == 0 || precedes(a, b) }
 }
 
 extension Heartbeat {

@@ -148,7 +148,7 @@ struct Ballot: Sendable {
             )
         }
         let unheard = starts[(own.map { $0 + 1 } ?? 0)...]
-        let index = unheard.firstIndex { Incarnation.precedes(incarnation, $0.incarnation) } ?? starts.count
+        let index = unheard.firstIndex { Incarnation.precedesInVotes(incarnation, $0.incarnation) } ?? starts.count
         starts.insert(start, at: index)
         return index
     }

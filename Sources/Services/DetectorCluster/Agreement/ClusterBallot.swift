@@ -162,7 +162,7 @@ struct ClusterBallot {
         guard opinion.incarnation != record.incarnation else { return false }
         let isUp = opinion[0].verdict == .trusted
         guard record.former.contains(opinion.incarnation) else {
-            return isUp || !Incarnation.precedes(opinion.incarnation, record.incarnation)
+            return isUp || !Incarnation.precedesInVotes(opinion.incarnation, record.incarnation)
         }
         // The node uses a number again, or this detector is behind.
         return isUp && established.allSatisfy { $0.incarnation == opinion.incarnation }

@@ -17,11 +17,6 @@ _LIVE = ViewChange("live")
 _Node = tuple[str, str]
 
 
-def _precedes(first: int, second: int) -> bool:
-    """Whether the first incarnation is known to be earlier. 0 stands for a node that was only expected, so it precedes all others."""
-    return first < second and (first == 0 or second < _FIRST_HASH)
-
-
 @dataclass(slots=True)
 class _Report:
     """What the detector says about a node."""
@@ -173,7 +168,7 @@ class Membership:
 
     def _is_outdated(self, report: _Report, node: _Node) -> bool:
         """A detector that was restored from a backup, or lags behind the former one, first speaks of earlier lives."""
-        return node in self._awaited and _precedes(report.incarnation, self._members[node].member.incarnation)
+        return node in self._awaited and report.incarnation < self._members[node].member.incarnation < _FIRST_HASH
 
     def _reconcile(self, node: _Node, reason_if_gone: str) -> None:
         """The only place at which members join and are lost."""

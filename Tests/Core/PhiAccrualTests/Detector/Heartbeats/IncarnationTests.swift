@@ -156,9 +156,17 @@ import Testing
 }
 
 @Suite struct `The order of incarnations` {
-    @Test func `begins with 0, and has no place for the hash of a life`() {
-        let (time, hash): (UInt32, UInt32) = (1_700_000_000, Incarnation.named("a"))
-        #expect(Incarnation.precedes(0, time) && Incarnation.precedes(0, hash) && !Incarnation.precedes(0, 0))
-        #expect(!Incarnation.precedes(time, hash) && !Incarnation.precedes(hash, time))
+    private let time: UInt32 = 1_700_000_000
+    private let hash = Incarnation.named("a")
+
+    /// Otherwise a list of members would take a sender that stops naming its life for outdated, and miss its death.
+    @Test func `has no place for the hash of a life, not even beside 0`() {
+        #expect(Incarnation.precedes(0, time))
+        #expect([0, time].allSatisfy { !Incarnation.precedes($0, hash) && !Incarnation.precedes(hash, $0) })
+    }
+
+    @Test func `begins with 0 in votes`() {
+        #expect(Incarnation.precedesInVotes(0, time) && Incarnation.precedesInVotes(0, hash))
+        #expect(!Incarnation.precedesInVotes(time, hash) && !Incarnation.precedesInVotes(hash, 0))
     }
 }
