@@ -144,7 +144,7 @@ extension [Event] {
 extension NodeKey {
     /// A key derived from the name with FNV-1a, so that tests need no cryptography.
     package static func named(_ name: String) -> NodeKey {
-        NodeKey(rawValue: name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 })
+        NodeKey(rawValue: FNV1a.hash(of: name))
     }
 }
 
