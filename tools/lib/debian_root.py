@@ -43,7 +43,7 @@ class DebianRoot:
             sys.exit("a new system needs root and mmdebstrap: apt-get install mmdebstrap")
         self.folder = folder
         own_release = platform.freedesktop_os_release()["VERSION_CODENAME"]
-        subprocess.run(["cp", "-aT", original(release or own_release), folder], check=True)
+        subprocess.run(["cp", "-aT", "--remove-destination", original(release or own_release), folder], check=True)
         folder.chmod(0o755)
         for name in ("hosts", "resolv.conf"):
             shutil.copy(f"/etc/{name}", folder / "etc")

@@ -63,7 +63,7 @@ class Runner:
                 subprocess.run(["cp", "-aL", "--parents", inherited, self.root], check=True)
         system.install("--install-recommends", *IMAGE_PACKAGES)
         subprocess.run(system.command("sh", "-c", "apt-get clean && rm -r /var/lib/apt/lists/*"), check=True)
-        subprocess.run(["cp", "-aT", swift, self.path("/usr")], check=True)
+        subprocess.run(["cp", "-aT", "--remove-destination", swift, self.path("/usr")], check=True)
         for base, address in replaced_addresses():
             subprocess.run(["git", "config", "--file", self.path("/etc/gitconfig"), "--add", f"url.{base}.insteadOf", address], check=True)
         self.make_directory(HOME)
