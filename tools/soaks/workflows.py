@@ -161,6 +161,8 @@ class Workflow:
             self.run_steps(skipped)
             if self.is_for_tag:
                 self.check_draft(server)
+        # The next run is a new trial, and must not count these steps for another commit.
+        self.record.write_text("[]")
         self.say(f"passed, without {', '.join(skipped)}" if skipped else "passed")
 
     def run_command(self, script: str) -> int:
