@@ -224,8 +224,6 @@ private struct Mail {
 
     /// Such as `31 Jan 2026 23:59:59 +0000`.
     private static func date(_ time: Timestamp) -> String {
-        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-        let parts = time.description.split { "-T.".contains($0) }  // year, month, day, and time of day
-        return "\(parts[2]) \(months[(Int(parts[1]) ?? 1) - 1]) \(parts[0]) \(parts[3]) +0000"
+        "\(HeaderDate(unixNanoseconds: time.unixNanoseconds)) +0000"
     }
 }
