@@ -27,7 +27,7 @@ let base: [Target] = [
     .module(.base, "PhiBasics", settings: .detecting),
     .module(.base, "PhiBinaryCoding", ["PhiBasics"], settings: .detecting),
     .module(.base, "PhiPlainText", settings: .computing),
-    // What differs between operating systems.
+    // The calls of Linux and of its C library.
     .module(.base, "PhiPlatform", ["PhiCLinux", "PhiPlainText"], folder: "Platform/System"),
     .target(name: "PhiCRandomFill", path: "Sources/Base/Platform/CRandomFill"),
     .target(name: "PhiCReplacements", path: "Sources/Base/Platform/CReplacements"),
@@ -478,7 +478,7 @@ extension Target {
     static func program(_ name: String, _ dependencies: [Dependency]) -> Target {
         // Lets libzmq find the function of `PhiCRandomFill`. Only for the programs: the libraries must have no unsafe flags.
         let exportingRandomFill: [LinkerSetting] = [
-            .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"], .when(platforms: [.linux]))
+            .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"])
         ]
         return .executableTarget(
             name: name, dependencies: dependencies, path: "Sources/Programs/\(name)", swiftSettings: .strict,

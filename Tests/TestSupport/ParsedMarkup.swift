@@ -1,8 +1,5 @@
 import Foundation
-
-#if canImport(FoundationXML)
-    import FoundationXML
-#endif
+import FoundationXML
 
 /// A document parsed by a strict XML parser.
 package final class ParsedMarkup: NSObject, XMLParserDelegate {

@@ -7,7 +7,7 @@ private let queueInput = Atomic<Int32>(-1)
 
 /// Signals of this process, in order, for one thread to wait for. A process has at most one queue, and keeps it until it ends.
 ///
-/// A signal source of Dispatch does not fit: its signals arrive on a queue, and it ignores them on Darwin, which children would inherit.
+/// A signal source of Dispatch does not fit: its signals arrive on a queue.
 struct SignalQueue: Sendable {
     private let ends: PipeEnds
 

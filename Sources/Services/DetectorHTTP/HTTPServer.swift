@@ -124,10 +124,10 @@ extension Channel {
     }
 
     var tcpTimes: EventLoopFuture<TCPTimes> {
-        guard let socket = self as? any SocketOptionProvider, let (level, name) = TCPTimes.option else {
+        guard let socket = self as? any SocketOptionProvider else {
             return eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
         }
-        return socket.unsafeGetSocketOption(level: SocketOptionLevel(level), name: name)
+        return socket.unsafeGetSocketOption(level: SocketOptionLevel(IPPROTO_TCP), name: TCP_INFO)
     }
 }
 

@@ -6,9 +6,7 @@ import Testing
 @Suite struct `A cursor that cannot be written` {
     enum Obstacle: CaseIterable {
         case folder
-        #if os(Linux)
-            case fullDisk
-        #endif
+        case fullDisk
 
         func block(_ bench: HookBench) throws {
             let new = bench.path + ".new"

@@ -31,91 +31,89 @@ import Testing
         #expect(try store.learnedNodes == [.numbered(1)])
     }
 
-    #if os(Linux)
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"), arguments: [false, true])
-        func `on a full disk never reuses the sequence numbers of an epoch`(checkpointing: Bool) throws {
-            let disk = try #require(SmallDisk(mebibytes: 4))
-            try {
-                let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
-                try store.append([.transition(1)])
-                try store.store([.numbered(1)])
-                disk.fill()
-                var sequence: UInt64 = 1
-                let loss = #expect(throws: StoreError.self) {
-                    while true {
-                        sequence += 1
-                        try store.append([.transition(sequence)])
-                        if checkpointing { try store.checkpoint() }
-                    }
-                }
-                guard case .lost(_, let reason) = loss else {
-                    Issue.record("\(String(describing: loss))")
-                    return
-                }
-                #expect(reason.contains("full"))
-            }()
-            disk.fill()  // Closing has freed the room of the write-ahead log.
-            let stillFull = #expect(throws: StoreError.self) {
-                try StateStore.open(in: disk.state, boot: "one", at: 2000)
-            }
-            guard case .lost = stillFull else {
-                Issue.record("\(String(describing: stillFull))")
-                return
-            }
-            disk.makeRoom()
-            let (store, found) = try StateStore.open(in: disk.state, boot: "one", at: 3000)
-            #expect(found.epoch == 3000 && found.events.isEmpty && found.warnings.count == 1)
-            #expect(try store.learnedNodes == [.numbered(1)])
-            try store.append([.transition(1)])
-        }
-
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-        func `needs no room to move its commits to the database file`() throws {
-            let disk = try #require(SmallDisk(mebibytes: 4))
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"), arguments: [false, true])
+    func `on a full disk never reuses the sequence numbers of an epoch`(checkpointing: Bool) throws {
+        let disk = try #require(SmallDisk(mebibytes: 4))
+        try {
             let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
-            // These rows are too few to start a checkpoint.
-            try store.store((1...1000).map { .numbered($0) })
+            try store.append([.transition(1)])
+            try store.store([.numbered(1)])
             disk.fill()
-            #expect(throws: Never.self) { try store.perform { try $0.checkpoint(toleratingPages: 0) } }
-        }
-
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-        func `that failed to open never reuses the sequence numbers of an epoch`() throws {
-            let disk = try #require(SmallDisk(mebibytes: 4))
-            try {
-                let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
-                try store.append([.transition(1)])
-                try store.close()
-            }()
-            disk.fill()
-            #expect(throws: StoreError.self) { try StateStore.open(in: disk.state, boot: "one", at: 2000) }
-            disk.makeRoom()
-            let found = try StateStore.open(in: disk.state, boot: "one", at: 3000).found
-            #expect(found.epoch == 3000 && found.events.isEmpty)
-        }
-
-        /// The service then runs without a state store.
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"), arguments: 2...7)
-        func `on a disk that can hold no more files is lost, not unusable`(files: Int) throws {
-            let disk = try #require(SmallDisk(mebibytes: 4, files: files))
-            let loss = #expect(throws: StoreError.self) { try StateStore.open(in: disk.state, boot: "one", at: 1000) }
+            var sequence: UInt64 = 1
+            let loss = #expect(throws: StoreError.self) {
+                while true {
+                    sequence += 1
+                    try store.append([.transition(sequence)])
+                    if checkpointing { try store.checkpoint() }
+                }
+            }
             guard case .lost(_, let reason) = loss else {
                 Issue.record("\(String(describing: loss))")
                 return
             }
-            #expect(reason.contains("room for another file"))
+            #expect(reason.contains("full"))
+        }()
+        disk.fill()  // Closing has freed the room of the write-ahead log.
+        let stillFull = #expect(throws: StoreError.self) {
+            try StateStore.open(in: disk.state, boot: "one", at: 2000)
         }
+        guard case .lost = stillFull else {
+            Issue.record("\(String(describing: stillFull))")
+            return
+        }
+        disk.makeRoom()
+        let (store, found) = try StateStore.open(in: disk.state, boot: "one", at: 3000)
+        #expect(found.epoch == 3000 && found.events.isEmpty && found.warnings.count == 1)
+        #expect(try store.learnedNodes == [.numbered(1)])
+        try store.append([.transition(1)])
+    }
 
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-        func `on a read-only disk reports it`() throws {
-            let disk = try #require(SmallDisk(mebibytes: 4))
-            try FileManager.default.createDirectory(atPath: disk.state, withIntermediateDirectories: true)
-            #expect(disk.protect())
-            #expect(throws: StoreError.unusable(folder: disk.state, reason: "Read-only file system")) {
-                try StateStore.open(in: disk.state, boot: nil, at: 1)
-            }
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+    func `needs no room to move its commits to the database file`() throws {
+        let disk = try #require(SmallDisk(mebibytes: 4))
+        let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
+        // These rows are too few to start a checkpoint.
+        try store.store((1...1000).map { .numbered($0) })
+        disk.fill()
+        #expect(throws: Never.self) { try store.perform { try $0.checkpoint(toleratingPages: 0) } }
+    }
+
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+    func `that failed to open never reuses the sequence numbers of an epoch`() throws {
+        let disk = try #require(SmallDisk(mebibytes: 4))
+        try {
+            let store = try StateStore.open(in: disk.state, boot: "one", at: 1000).store
+            try store.append([.transition(1)])
+            try store.close()
+        }()
+        disk.fill()
+        #expect(throws: StoreError.self) { try StateStore.open(in: disk.state, boot: "one", at: 2000) }
+        disk.makeRoom()
+        let found = try StateStore.open(in: disk.state, boot: "one", at: 3000).found
+        #expect(found.epoch == 3000 && found.events.isEmpty)
+    }
+
+    /// The service then runs without a state store.
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"), arguments: 2...7)
+    func `on a disk that can hold no more files is lost, not unusable`(files: Int) throws {
+        let disk = try #require(SmallDisk(mebibytes: 4, files: files))
+        let loss = #expect(throws: StoreError.self) { try StateStore.open(in: disk.state, boot: "one", at: 1000) }
+        guard case .lost(_, let reason) = loss else {
+            Issue.record("\(String(describing: loss))")
+            return
         }
-    #endif
+        #expect(reason.contains("room for another file"))
+    }
+
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+    func `on a read-only disk reports it`() throws {
+        let disk = try #require(SmallDisk(mebibytes: 4))
+        try FileManager.default.createDirectory(atPath: disk.state, withIntermediateDirectories: true)
+        #expect(disk.protect())
+        #expect(throws: StoreError.unusable(folder: disk.state, reason: "Read-only file system")) {
+            try StateStore.open(in: disk.state, boot: nil, at: 1)
+        }
+    }
 }
 
 @Suite struct `A state folder` {
@@ -186,8 +184,6 @@ import Testing
     }
 }
 
-#if os(Linux)
-    extension SmallDisk {
-        fileprivate var state: String { path + "/state" }
-    }
-#endif
+extension SmallDisk {
+    fileprivate var state: String { path + "/state" }
+}

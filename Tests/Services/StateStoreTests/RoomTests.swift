@@ -71,31 +71,29 @@ import Testing
         try store.reopen(at: 1)
     }
 
-    #if os(Linux)
-        /// With a second connection, a commit could meet a checkpoint, which SQLite before 3.51.3 does not survive.
-        @Test func `is used through one connection`() throws {
-            let scratch = Scratch()
-            let store = try scratch.open().store
-            try append(2000, to: store)
-            let files = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap {
-                try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/" + $0)
-            }
-            #expect(files.count { $0 == scratch.database + "-wal" } == 1)
-            withExtendedLifetime(store) {}
+    /// With a second connection, a commit could meet a checkpoint, which SQLite before 3.51.3 does not survive.
+    @Test func `is used through one connection`() throws {
+        let scratch = Scratch()
+        let store = try scratch.open().store
+        try append(2000, to: store)
+        let files = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap {
+            try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/" + $0)
         }
+        #expect(files.count { $0 == scratch.database + "-wal" } == 1)
+        withExtendedLifetime(store) {}
+    }
 
-        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-        func `on a disk that it has filled itself comes back with a lower limit`() throws {
-            let disk = try #require(SmallDisk(mebibytes: 12))
-            try {
-                let store = try StateStore.open(in: disk.path, keeping: 10, at: 1).store
-                try store.tune("suspect", for: .everyone, to: .phi(3))
-                #expect(throws: StoreError.self) { try append(10_000, to: store) }
-            }()
-            let (store, found) = try StateStore.open(
-                in: disk.path, keeping: 10, history: HistoryBounds(size: 1_000_000), at: 2)
-            try append(2000, to: store)
-            #expect(found.tunings.count == 1 && LossNote(in: disk.path).problem == nil)
-        }
-    #endif
+    @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+    func `on a disk that it has filled itself comes back with a lower limit`() throws {
+        let disk = try #require(SmallDisk(mebibytes: 12))
+        try {
+            let store = try StateStore.open(in: disk.path, keeping: 10, at: 1).store
+            try store.tune("suspect", for: .everyone, to: .phi(3))
+            #expect(throws: StoreError.self) { try append(10_000, to: store) }
+        }()
+        let (store, found) = try StateStore.open(
+            in: disk.path, keeping: 10, history: HistoryBounds(size: 1_000_000), at: 2)
+        try append(2000, to: store)
+        #expect(found.tunings.count == 1 && LossNote(in: disk.path).problem == nil)
+    }
 }

@@ -29,11 +29,7 @@ static inline CURLcode phi_curl_allow_refused_recipients(CURL *transfer) {
 }
 // A program that is started meanwhile must not keep the connection open.
 static inline curl_socket_t phi_curl_open(void *context, curlsocktype purpose, struct curl_sockaddr *address) {
-#ifdef SOCK_CLOEXEC
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-#else
-    return socket(address->family, address->socktype, address->protocol);
-#endif
 }
 static inline CURLcode phi_curl_set_close_on_exec(CURL *transfer) {
     return curl_easy_setopt(transfer, CURLOPT_OPENSOCKETFUNCTION, phi_curl_open);

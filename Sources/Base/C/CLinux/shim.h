@@ -1,19 +1,13 @@
 // What Swift's module of the C library omits.
-#if defined(__linux__)
-#include <sys/epoll.h>
-#include <sys/timerfd.h>
-#endif
-#if defined(__GLIBC__)
-#include <malloc.h>
-#endif
-
-#if defined(__linux__)
 #include <linux/stat.h>
+#include <malloc.h>
 #include <poll.h>
 #include <spawn.h>
 #include <stdint.h>
+#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 // sched_setattr(2) for the calling thread, which keeps its policy. glibc has the function only since 2.41.
@@ -48,4 +42,3 @@ static inline void phi_spawn_close_other_files(posix_spawn_file_actions_t *actio
     extern int posix_spawn_file_actions_addclosefrom_np(posix_spawn_file_actions_t *, int) __attribute__((weak));
     if (posix_spawn_file_actions_addclosefrom_np) posix_spawn_file_actions_addclosefrom_np(actions, 3);
 }
-#endif

@@ -7,7 +7,7 @@ static atomic_bool is_started;
 
 void phi_start_random_fill(void) { is_started = 1; }
 
-#if defined(__linux__) && defined(__LP64__)
+#ifdef __LP64__
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>

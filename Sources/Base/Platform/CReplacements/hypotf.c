@@ -1,4 +1,3 @@
-#ifdef __linux__
 #include <math.h>
 
 // Swift's static library for Glibc refers to hypotf, whose default version is that of glibc 2.35. With this definition, the programs
@@ -6,4 +5,3 @@
 float hypotf(float x, float y) {
     return isinf(x) || isinf(y) ? INFINITY : (float)sqrt((double)x * x + (double)y * y);
 }
-#endif

@@ -1,6 +1,5 @@
 #include "worker_priority.h"
 
-#ifdef __linux__
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -10,4 +9,3 @@ __attribute__((visibility("default"))) int setpriority(int which, id_t who, int 
     (void)ignored;
     return (int)syscall(SYS_setpriority, which, who, getpriority(PRIO_PROCESS, (id_t)getpid()));
 }
-#endif

@@ -1,8 +1,2 @@
-// The C library under one name: a file that calls POSIX functions imports Platform, and needs no `#if`.
-#if canImport(Glibc)
-    @_exported import Glibc
-#elseif canImport(Musl)
-    @_exported import Musl
-#else
-    @_exported import Darwin
-#endif
+// A file that imports Platform can call the C library.
+@_exported import Glibc

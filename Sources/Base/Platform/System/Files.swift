@@ -1,17 +1,10 @@
+import PhiCLinux
 import PhiPlainText
-
-#if os(Linux)
-    import PhiCLinux
-#endif
 
 /// Raises the limit on open files to the maximum that the system allows. Each connection uses one. At the limit, libzmq
 /// keeps one core busy and accepts no connections.
 package func raiseOpenFileLimit() {
-    #if canImport(Glibc)
-        let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-    #else
-        let resource = RLIMIT_NOFILE
-    #endif
+    let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
     var limit = rlimit()
     guard getrlimit(resource, &limit) == 0, limit.rlim_cur < limit.rlim_max else { return }
     limit.rlim_cur = limit.rlim_max
@@ -59,25 +52,18 @@ package struct FileStatus: Hashable, Sendable {
     package init?(of path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
-        #if canImport(Darwin)
-            let changed = status.st_ctimespec
-        #else
-            let changed = status.st_ctim
-        #endif
         (isRegular, isFolder) = (status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IFMT == S_IFDIR)
         (permissions, owner, size) = (UInt16(status.st_mode & 0o777), status.st_uid, Int(status.st_size))
         group = status.st_gid
-        version = [Int(truncatingIfNeeded: status.st_ino), changed.tv_sec, changed.tv_nsec]
+        version = [Int(truncatingIfNeeded: status.st_ino), status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
     }
 }
 
 /// A number that an open file keeps for its whole life, and that a copy of it does not have. That is the time of its creation, or its
 /// inode if the file system does not keep that time. Inodes alone are not enough, because a new file often gets that of a deleted one.
 package func birthmark(of descriptor: Int32) -> Int64? {
-    #if os(Linux)
-        let time = phi_creation_time(descriptor)
-        if time != 0 { return time }
-    #endif
+    let time = phi_creation_time(descriptor)
+    if time != 0 { return time }
     var status = stat()
     return fstat(descriptor, &status) == 0 ? Int64(truncatingIfNeeded: status.st_ino) : nil
 }

@@ -64,14 +64,8 @@ package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
     }
 
     func openSocket() -> Int32 {
-        #if canImport(Glibc)
-            // At once: a program that is started meanwhile must not keep the connection open.
-            return socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        #else
-            let descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, SOCK_STREAM, 0)
-            if descriptor >= 0 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
-            return descriptor
-        #endif
+        // At once: a program that is started meanwhile must not keep the connection open.
+        return socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     }
 
     func withSocketAddress(port: UInt16, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32 {

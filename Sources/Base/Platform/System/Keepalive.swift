@@ -45,7 +45,7 @@ package struct BorrowedConnection: Hashable, Sendable {
     /// The address of the other end, without its port.
     package let peer: String
 
-    /// Nil unless the descriptor is a connection with an internet address, and the system is Linux.
+    /// Nil unless the descriptor is a connection with an internet address.
     package init?(_ descriptor: Int32) {
         guard let cookie = Self.cookie(of: descriptor), let address = SocketAddress(peerOf: descriptor) else {
             return nil
@@ -62,57 +62,45 @@ package struct BorrowedConnection: Hashable, Sendable {
 
     /// Nil if either end has closed the connection.
     package func read() -> KeepaliveReading? {
-        #if os(Linux)
-            var info = tcp_info()
-            var size = socklen_t(MemoryLayout.size(ofValue: info))
-            let established: UInt8 = 1  // netinet/tcp.h
-            // In this order, a right cookie shows that the figures are those of this connection.
-            guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0,
-                Self.cookie(of: descriptor) == cookie, info.tcpi_state == established
-            else { return nil }
-            return KeepaliveReading(
-                silence: .milliseconds(min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv)),
-                probes: Int32(info.tcpi_probes), retransmissions: Int32(info.tcpi_retransmits))
-        #else
-            return nil
-        #endif
+        var info = tcp_info()
+        var size = socklen_t(MemoryLayout.size(ofValue: info))
+        let established: UInt8 = 1  // netinet/tcp.h
+        // In this order, a right cookie shows that the figures are those of this connection.
+        guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0,
+            Self.cookie(of: descriptor) == cookie, info.tcpi_state == established
+        else { return nil }
+        return KeepaliveReading(
+            silence: .milliseconds(min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv)),
+            probes: Int32(info.tcpi_probes), retransmissions: Int32(info.tcpi_retransmits))
     }
 
     /// Sets `idle` and `count`. If the connection has been silent for `idle` already, the kernel sends a probe at once.
     package func apply(_ schedule: KeepaliveSchedule) {
-        #if os(Linux)
-            guard Self.cookie(of: descriptor) == cookie else { return }
-            // A copy of the descriptor cannot become another socket between the check and the change. If no descriptor is free,
-            // the options must still be set, or a former change would stay.
-            let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
-            defer { if copy >= 0 { close(copy) } }
-            let socket = copy >= 0 ? copy : descriptor
-            guard Self.cookie(of: socket) == cookie else { return }
-            // While `idle` changes, the timer may fire. The highest count keeps it from closing the connection.
-            Self.set(TCP_KEEPCNT, of: socket, to: Self.maxCount)
-            Self.set(TCP_KEEPIDLE, of: socket, to: schedule.idle)
-            Self.set(TCP_KEEPCNT, of: socket, to: min(schedule.count, Self.maxCount))
-        #endif
+        guard Self.cookie(of: descriptor) == cookie else { return }
+        // A copy of the descriptor cannot become another socket between the check and the change. If no descriptor is free,
+        // the options must still be set, or a former change would stay.
+        let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+        defer { if copy >= 0 { close(copy) } }
+        let socket = copy >= 0 ? copy : descriptor
+        guard Self.cookie(of: socket) == cookie else { return }
+        // While `idle` changes, the timer may fire. The highest count keeps it from closing the connection.
+        Self.set(TCP_KEEPCNT, of: socket, to: Self.maxCount)
+        Self.set(TCP_KEEPIDLE, of: socket, to: schedule.idle)
+        Self.set(TCP_KEEPCNT, of: socket, to: min(schedule.count, Self.maxCount))
     }
 
     /// The highest `count` that Linux accepts.
     package static let maxCount: Int32 = 127
 
     private static func cookie(of descriptor: Int32) -> UInt64? {
-        #if os(Linux)
-            let option: Int32 = 57  // SO_COOKIE in asm-generic/socket.h, since Linux 4.12
-            var cookie: UInt64 = 0
-            var size = socklen_t(MemoryLayout.size(ofValue: cookie))
-            return getsockopt(descriptor, SOL_SOCKET, option, &cookie, &size) == 0 ? cookie : nil
-        #else
-            return nil
-        #endif
+        let option: Int32 = 57  // SO_COOKIE in asm-generic/socket.h, since Linux 4.12
+        var cookie: UInt64 = 0
+        var size = socklen_t(MemoryLayout.size(ofValue: cookie))
+        return getsockopt(descriptor, SOL_SOCKET, option, &cookie, &size) == 0 ? cookie : nil
     }
 
-    #if os(Linux)
-        private static func set(_ option: Int32, of descriptor: Int32, to value: Int32) {
-            var value = value
-            _ = setsockopt(descriptor, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
-        }
-    #endif
+    private static func set(_ option: Int32, of descriptor: Int32, to value: Int32) {
+        var value = value
+        _ = setsockopt(descriptor, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
+    }
 }

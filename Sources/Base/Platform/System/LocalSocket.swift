@@ -2,11 +2,7 @@
 ///
 /// - Returns: A file descriptor, or −1 with `errno`.
 package func openLocalSocket() -> Int32 {
-    #if canImport(Glibc)
-        socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    #else
-        socket(AF_UNIX, SOCK_STREAM, 0)
-    #endif
+    socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
 }
 
 /// A socket that sends datagrams to a local address.
@@ -15,18 +11,14 @@ package struct LocalDatagrams: ~Copyable, Sendable {
     /// The bytes of a `sockaddr_un`.
     private let address: [UInt8]
 
-    /// - Parameter path: A file, or an abstract name after `@`. Nil on systems other than Linux.
+    /// - Parameter path: A file, or an abstract name after `@`. Nil if no socket can be opened.
     package init?(to path: String) {
-        #if canImport(Glibc)
-            let descriptor = socket(
-                AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-            guard descriptor >= 0 else { return nil }
-            self.descriptor = descriptor
-            let name = path.hasPrefix("@") ? [0] + path.utf8.dropFirst() : Array(path.utf8)
-            address = withUnsafeBytes(of: sa_family_t(AF_UNIX), Array.init) + name
-        #else
-            return nil
-        #endif
+        let descriptor = socket(
+            AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
+        guard descriptor >= 0 else { return nil }
+        self.descriptor = descriptor
+        let name = path.hasPrefix("@") ? [0] + path.utf8.dropFirst() : Array(path.utf8)
+        address = withUnsafeBytes(of: sa_family_t(AF_UNIX), Array.init) + name
     }
 
     deinit { close(descriptor) }

@@ -1,6 +1,4 @@
-#if os(Linux)
-    import PhiCLinux
-#endif
+import PhiCLinux
 
 /// The memory of this process.
 package enum ProcessMemory {
@@ -8,16 +6,12 @@ package enum ProcessMemory {
     ///
     /// glibc otherwise raises that limit up to 32 MB as arrays grow, and keeps twice as much at the end of each thread's heap.
     package static func returnLargeBlocksAtOnce() {
-        #if canImport(Glibc)
-            for limit in [M_MMAP_THRESHOLD, M_TRIM_THRESHOLD] { _ = mallopt(limit, 1 << 20) }
-        #endif
+        for limit in [M_MMAP_THRESHOLD, M_TRIM_THRESHOLD] { _ = mallopt(limit, 1 << 20) }
     }
 
     /// Gives memory that was freed back to the system. Threads that allocate meanwhile wait.
     package static func returnFreed() {
-        #if canImport(Glibc)
-            _ = malloc_trim(0)
-        #endif
+        _ = malloc_trim(0)
     }
 }
 

@@ -22,30 +22,26 @@ package enum Retransmission {
     ///
     /// - Parameter interval: The time between two heartbeats.
     package static func pace(_ descriptor: Int32, withPort port: UInt16, interval: Duration) {
-        #if os(Linux)
-            guard [SocketAddress(of: descriptor)?.port, SocketAddress(peerOf: descriptor)?.port].contains(port),
-                let roundTrip = roundTrip(of: descriptor)
-            else { return }
-            let (thinLinearTimeouts, maxTimeout): (Int32, Int32) = (16, 44)  // linux/tcp.h
-            set(thinLinearTimeouts, of: descriptor, to: 1)
-            set(
-                maxTimeout, of: descriptor,
-                to: Int32(limit(interval: interval, roundTrip: roundTrip) / .milliseconds(1)))
-        #endif
+        guard [SocketAddress(of: descriptor)?.port, SocketAddress(peerOf: descriptor)?.port].contains(port),
+            let roundTrip = roundTrip(of: descriptor)
+        else { return }
+        let (thinLinearTimeouts, maxTimeout): (Int32, Int32) = (16, 44)  // linux/tcp.h
+        set(thinLinearTimeouts, of: descriptor, to: 1)
+        set(
+            maxTimeout, of: descriptor,
+            to: Int32(limit(interval: interval, roundTrip: roundTrip) / .milliseconds(1)))
     }
 
-    #if os(Linux)
-        /// What the kernel has measured so far, at least in the connection's handshake.
-        private static func roundTrip(of descriptor: Int32) -> Duration? {
-            var info = tcp_info()
-            var size = socklen_t(MemoryLayout.size(ofValue: info))
-            guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0 else { return nil }
-            return .microseconds(info.tcpi_rtt)
-        }
+    /// What the kernel has measured so far, at least in the connection's handshake.
+    private static func roundTrip(of descriptor: Int32) -> Duration? {
+        var info = tcp_info()
+        var size = socklen_t(MemoryLayout.size(ofValue: info))
+        guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0 else { return nil }
+        return .microseconds(info.tcpi_rtt)
+    }
 
-        private static func set(_ option: Int32, of descriptor: Int32, to value: Int32) {
-            var value = value
-            _ = setsockopt(descriptor, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
-        }
-    #endif
+    private static func set(_ option: Int32, of descriptor: Int32, to value: Int32) {
+        var value = value
+        _ = setsockopt(descriptor, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
+    }
 }

@@ -1,16 +1,10 @@
 /// The clocks of the system, in nanoseconds. Each counts from an origin of its own.
 package enum SystemClock {
-    /// Never goes back, and is unrelated to the date. On Linux it stands still while the machine is suspended.
+    /// Never goes back, and is unrelated to the date. It stands still while the machine is suspended.
     package static var monotonic: Int64 { read(CLOCK_MONOTONIC) }
 
-    /// Like `monotonic`, but continues while the machine is suspended. The same clock where the system has only one.
-    package static var boot: Int64 {
-        #if os(Linux)
-            read(CLOCK_BOOTTIME)
-        #else
-            monotonic
-        #endif
-    }
+    /// Like `monotonic`, but continues while the machine is suspended.
+    package static var boot: Int64 { read(CLOCK_BOOTTIME) }
 
     /// Processor time of all threads of this process.
     package static var processTime: Int64 { read(CLOCK_PROCESS_CPUTIME_ID) }

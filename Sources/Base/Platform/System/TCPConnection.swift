@@ -38,69 +38,53 @@ package struct TCPListener: Hashable, Sendable {
     /// While a listener does not accept, the kernel drops requests for a connection, and peers repeat them. Connections that exist
     /// are not affected.
     package func setAccepting(_ accepts: Bool) {
-        #if os(Linux)
-            // A packet filter of one instruction, “drop” (BPF_RET | BPF_K, 0).
-            var filter = (code: UInt16(6), jumpIfTrue: UInt8(0), jumpIfFalse: UInt8(0), value: UInt32(0))
-            let option = accepts ? SO_DETACH_FILTER : SO_ATTACH_FILTER
-            withUnsafeMutablePointer(to: &filter) { filter in
-                var program = (count: UInt(1), filter: UnsafeMutableRawPointer(filter))
-                _ = setsockopt(
-                    descriptor, SOL_SOCKET, option, &program, socklen_t(MemoryLayout.size(ofValue: program)))
-            }
-        #endif
+        // A packet filter of one instruction, “drop” (BPF_RET | BPF_K, 0).
+        var filter = (code: UInt16(6), jumpIfTrue: UInt8(0), jumpIfFalse: UInt8(0), value: UInt32(0))
+        let option = accepts ? SO_DETACH_FILTER : SO_ATTACH_FILTER
+        withUnsafeMutablePointer(to: &filter) { filter in
+            var program = (count: UInt(1), filter: UnsafeMutableRawPointer(filter))
+            _ = setsockopt(
+                descriptor, SOL_SOCKET, option, &program, socklen_t(MemoryLayout.size(ofValue: program)))
+        }
     }
 }
 
 /// The memory and the connections of this process, as the system counts them. What it needs is opened once, so that it works when no
 /// more files can be opened.
 package struct ProcessView: ~Copyable {
-    #if os(Linux)
-        private let files: OpaquePointer
-        private let memory: Int32
-    #endif
+    private let files: OpaquePointer
+    private let memory: Int32
 
-    /// Nil on systems other than Linux, which do not count bytes by connection.
+    /// Nil if /proc cannot be opened.
     package init?() {
-        #if os(Linux)
-            guard let files = opendir("/proc/self/fd") else { return nil }
-            self.files = files
-            memory = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
-        #else
-            return nil
-        #endif
+        guard let files = opendir("/proc/self/fd") else { return nil }
+        self.files = files
+        memory = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
     }
 
-    #if os(Linux)
-        deinit {
-            closedir(files)
-            close(memory)
-        }
-    #endif
+    deinit {
+        closedir(files)
+        close(memory)
+    }
 
     /// Number of bytes in physical memory; 0 if the system does not say.
     package var residentBytes: Int {
-        #if os(Linux)
-            return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { text in
-                guard let start = text.baseAddress else { return 0 }
-                text[max(0, pread(memory, start, text.count - 1, 0))] = 0
-                // The second field, in pages.
-                return strchr(start, Int32(UInt8(ascii: " "))).map { atol($0) * Int(getpagesize()) } ?? 0
-            }
-        #else
-            return 0
-        #endif
+        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { text in
+            guard let start = text.baseAddress else { return 0 }
+            text[max(0, pread(memory, start, text.count - 1, 0))] = 0
+            // The second field, in pages.
+            return strchr(start, Int32(UInt8(ascii: " "))).map { atol($0) * Int(getpagesize()) } ?? 0
+        }
     }
 
     /// Number of open files and connections.
     package var descriptorCount: Int {
+        // Since Linux 6.2, this is the size of the folder.
+        var status = stat()
+        if fstat(dirfd(files), &status) == 0, status.st_size > 0 { return Int(status.st_size) }
         var count = 0
-        #if os(Linux)
-            // Since Linux 6.2, this is the size of the folder.
-            var status = stat()
-            if fstat(dirfd(files), &status) == 0, status.st_size > 0 { return Int(status.st_size) }
-            rewinddir(files)
-            while let entry = readdir(files) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
-        #endif
+        rewinddir(files)
+        while let entry = readdir(files) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
         return count
     }
 
@@ -108,21 +92,19 @@ package struct ProcessView: ~Copyable {
     package func connections() -> (connections: [TCPConnection], listeners: [TCPListener]) {
         var connections: [TCPConnection] = []
         var listeners: [TCPListener] = []
-        #if os(Linux)
-            rewinddir(files)
-            while let entry = readdir(files) {
-                let name = withUnsafePointer(to: &entry.pointee.d_name) { UnsafeRawPointer($0) }
-                let descriptor = Int32(atoi(name.assumingMemoryBound(to: CChar.self)))
-                guard let own = SocketAddress(of: descriptor) else { continue }
-                if let peer = SocketAddress(peerOf: descriptor) {
-                    if let connection = TCPConnection(descriptor, port: own.port, peer: peer) {
-                        connections.append(connection)
-                    }
-                } else if own.port > 0 {
-                    listeners.append(TCPListener(descriptor: descriptor, port: own.port))
+        rewinddir(files)
+        while let entry = readdir(files) {
+            let name = withUnsafePointer(to: &entry.pointee.d_name) { UnsafeRawPointer($0) }
+            let descriptor = Int32(atoi(name.assumingMemoryBound(to: CChar.self)))
+            guard let own = SocketAddress(of: descriptor) else { continue }
+            if let peer = SocketAddress(peerOf: descriptor) {
+                if let connection = TCPConnection(descriptor, port: own.port, peer: peer) {
+                    connections.append(connection)
                 }
+            } else if own.port > 0 {
+                listeners.append(TCPListener(descriptor: descriptor, port: own.port))
             }
-        #endif
+        }
         return (connections, listeners)
     }
 }
@@ -131,12 +113,8 @@ extension TCPConnection {
     /// The bytes that the system has received for a descriptor and this process has not read, counted from the beginning of the
     /// connection. Nil if there are none, or it is no TCP connection.
     package static func unreadBytes(of descriptor: Int32) -> Range<UInt64>? {
-        #if os(Linux)
-            guard let unread = counts(of: descriptor)?.unread, !unread.isEmpty else { return nil }
-            return unread
-        #else
-            return nil
-        #endif
+        guard let unread = counts(of: descriptor)?.unread, !unread.isEmpty else { return nil }
+        return unread
     }
 }
 
@@ -144,60 +122,45 @@ extension TCPConnection {
     /// How long ago something must have been sent to lie a round trip before the last data from the peer. The peer has probably read
     /// all that is older. Nil if it is no TCP connection, or the system does not say.
     package static func ageOfAnsweredData(of descriptor: Int32) -> Duration? {
-        #if os(Linux)
-            var info = tcp_info()
-            var size = socklen_t(MemoryLayout.size(ofValue: info))
-            guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0 else { return nil }
-            // The kernel counts in ticks of up to 10 ms, and the round trip is an average.
-            return .milliseconds(info.tcpi_last_data_recv) + .microseconds(info.tcpi_rtt) * 2 + .milliseconds(20)
-        #else
-            return nil
-        #endif
+        var info = tcp_info()
+        var size = socklen_t(MemoryLayout.size(ofValue: info))
+        guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0 else { return nil }
+        // The kernel counts in ticks of up to 10 ms, and the round trip is an average.
+        return .milliseconds(info.tcpi_last_data_recv) + .microseconds(info.tcpi_rtt) * 2 + .milliseconds(20)
     }
 }
 
-#if os(Linux)
-    extension TCPConnection {
-        /// Bytes, counted from the beginning of the connection; nil if the socket is not a TCP connection.
-        private static func counts(of descriptor: Int32) -> (unread: Range<UInt64>, confirmed: UInt64)? {
-            // The first 136 bytes of the kernel's `tcp_info`, whose layout only grows.
-            var info = InlineArray<17, UInt64>(repeating: 0)
-            var size = socklen_t(MemoryLayout.size(ofValue: info))
-            guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0, size >= 136 else {
-                return nil
-            }
-            // In this order, bytes that arrive in between make no unread ones look read.
-            var unread: Int32 = 0
-            _ = ioctl(descriptor, UInt(FIONREAD), &unread)
-            let received = info[16]
-            return (received - min(received, UInt64(max(0, unread)))..<received, info[15])
+extension TCPConnection {
+    /// Bytes, counted from the beginning of the connection; nil if the socket is not a TCP connection.
+    private static func counts(of descriptor: Int32) -> (unread: Range<UInt64>, confirmed: UInt64)? {
+        // The first 136 bytes of the kernel's `tcp_info`, whose layout only grows.
+        var info = InlineArray<17, UInt64>(repeating: 0)
+        var size = socklen_t(MemoryLayout.size(ofValue: info))
+        guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0, size >= 136 else {
+            return nil
         }
-
-        /// Nil if the socket is not a TCP connection.
-        fileprivate init?(_ descriptor: Int32, port: UInt16, peer: SocketAddress) {
-            guard let (unread, confirmed) = Self.counts(of: descriptor) else { return nil }
-            var unsent: Int32 = 0
-            _ = ioctl(descriptor, UInt(TIOCOUTQ), &unsent)
-            self.init(
-                descriptor: descriptor, localPort: port, peer: peer.words,
-                bytesReceived: unread.lowerBound, bytesConfirmed: confirmed,
-                bytesUnconfirmed: Int(unsent))
-        }
+        // In this order, bytes that arrive in between make no unread ones look read.
+        var unread: Int32 = 0
+        _ = ioctl(descriptor, UInt(FIONREAD), &unread)
+        let received = info[16]
+        return (received - min(received, UInt64(max(0, unread)))..<received, info[15])
     }
-#endif
 
-/// The beginning of the kernel's `tcp_info`, as the value of a socket option.
+    /// Nil if the socket is not a TCP connection.
+    fileprivate init?(_ descriptor: Int32, port: UInt16, peer: SocketAddress) {
+        guard let (unread, confirmed) = Self.counts(of: descriptor) else { return nil }
+        var unsent: Int32 = 0
+        _ = ioctl(descriptor, UInt(TIOCOUTQ), &unsent)
+        self.init(
+            descriptor: descriptor, localPort: port, peer: peer.words,
+            bytesReceived: unread.lowerBound, bytesConfirmed: confirmed,
+            bytesUnconfirmed: Int(unsent))
+    }
+}
+
+/// The beginning of the kernel's `tcp_info`, as the value of the socket option `TCP_INFO`.
 package struct TCPTimes: Sendable {
     private var words = InlineArray<14, UInt32>(repeating: 0)
-
-    /// Nil on other systems than Linux.
-    package static var option: (level: Int32, name: Int32)? {
-        #if os(Linux)
-            return (Int32(IPPROTO_TCP), TCP_INFO)
-        #else
-            return nil
-        #endif
-    }
 
     /// The time since the system has last received data. This is `tcpi_last_data_recv`.
     package var sinceLastByte: Duration { .milliseconds(words[13]) }

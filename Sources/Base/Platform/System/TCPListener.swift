@@ -14,9 +14,7 @@ extension InternetAddress {
         var options = [(SOL_SOCKET, SO_REUSEADDR)]
         if isIPv6 { options.append((Int32(IPPROTO_IPV6), IPV6_V6ONLY)) }
         if sharesPort { options.append((SOL_SOCKET, SO_REUSEPORT)) }
-        #if os(Linux)
-            if inAdvance { options.append((Int32(IPPROTO_IP), IP_FREEBIND)) }
-        #endif
+        if inAdvance { options.append((Int32(IPPROTO_IP), IP_FREEBIND)) }
         var on: Int32 = 1
         let isOpen =
             options.allSatisfy { setsockopt(descriptor, $0, $1, &on, 4) == 0 }

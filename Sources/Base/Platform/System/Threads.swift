@@ -1,7 +1,7 @@
 import PhiCLinux
 
-/// A thread that was started. On some systems the identifier is a pointer, but any thread may use it.
-package struct SystemThread: @unchecked Sendable {
+/// A thread that was started.
+package struct SystemThread: Sendable {
     private let identifier: pthread_t
 
     /// Starts a thread. It inherits which signals are blocked.
@@ -14,9 +14,9 @@ package struct SystemThread: @unchecked Sendable {
         name: String, _ body: @escaping @Sendable () -> Void
     ) -> (thread: SystemThread?, code: Int32) {
         let start = Unmanaged.passRetained(Start(name: name, body: body))
-        var identifier: pthread_t? = nil
-        let code = create(&identifier, start.toOpaque())
-        guard code == 0, let identifier else {
+        var identifier: pthread_t = 0
+        let code = pthread_create(&identifier, nil, { runStart($0) }, start.toOpaque())
+        guard code == 0 else {
             start.release()
             return (nil, code)
         }
@@ -39,12 +39,8 @@ package struct SystemThread: @unchecked Sendable {
 ///
 /// No thread asks for real-time priority instead: with it, the detector decides sooner, but subscribers receive events no sooner.
 package func lowerPriorityOfCurrentThread() {
-    #if canImport(Darwin)
-        pthread_set_qos_class_self_np(QOS_CLASS_UTILITY, 0)
-    #else
-        // Each thread has its own niceness. Since Linux 6.12, a thread with a long slice is interrupted by one with the usual slice.
-        phi_set_time_slice(nice(10), 20_000_000)
-    #endif
+    // Each thread has its own niceness. Since Linux 6.12, a thread with a long slice is interrupted by one with the usual slice.
+    phi_set_time_slice(nice(10), 20_000_000)
 }
 
 /// The arguments of a new thread.
@@ -61,25 +57,10 @@ private final class Start: Sendable {
 }
 
 private func nameCurrentThread(_ name: String) {
-    #if canImport(Darwin)
-        pthread_setname_np(name)
-    #else
-        // Swift does not see glibc's pthread_setname_np.
-        let file = open("/proc/thread-self/comm", O_WRONLY | O_CLOEXEC)
-        _ = write(file, name, name.utf8.count)  // the kernel truncates it
-        close(file)
-    #endif
-}
-
-private func create(_ identifier: inout pthread_t?, _ start: UnsafeMutableRawPointer) -> Int32 {
-    #if canImport(Darwin)
-        return pthread_create(&identifier, nil, { runStart($0) }, start)
-    #else
-        var number = pthread_t()
-        let code = pthread_create(&number, nil, { runStart($0) }, start)
-        identifier = number
-        return code
-    #endif
+    // Swift does not see glibc's pthread_setname_np.
+    let file = open("/proc/thread-self/comm", O_WRONLY | O_CLOEXEC)
+    _ = write(file, name, name.utf8.count)  // the kernel truncates it
+    close(file)
 }
 
 private func runStart(_ start: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {

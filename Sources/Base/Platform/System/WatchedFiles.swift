@@ -1,6 +1,4 @@
-#if os(Linux)
-    import PhiCLinux
-#endif
+import PhiCLinux
 
 /// A few file descriptors to wait for with poll(2), each in a slot. A negative one is skipped.
 package struct WatchedFiles {
@@ -43,11 +41,7 @@ package struct WatchedFiles {
     }
 
     private mutating func pollExactly(for nanoseconds: Int64) -> Int32 {
-        #if os(Linux)
-            let time = timespec(tv_sec: Int(nanoseconds / 1_000_000_000), tv_nsec: Int(nanoseconds % 1_000_000_000))
-            return phi_poll_exactly(&files, UInt(files.count), time)
-        #else
-            return poll(&files, nfds_t(files.count), Int32(clamping: nanoseconds / 1_000_000))
-        #endif
+        let time = timespec(tv_sec: Int(nanoseconds / 1_000_000_000), tv_nsec: Int(nanoseconds % 1_000_000_000))
+        return phi_poll_exactly(&files, UInt(files.count), time)
     }
 }

@@ -21,11 +21,9 @@ extension SystemTests {
             try await TestBed.run("receivers/chores", parts: ["locked", "locked_at_start"])
         }
 
-        #if os(Linux)
-            @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-            func `lose nothing to a disk that is full for a while`() async throws {
-                try await TestBed.run("receivers/chores", parts: ["full_disk"])
-            }
-        #endif
+        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+        func `lose nothing to a disk that is full for a while`() async throws {
+            try await TestBed.run("receivers/chores", parts: ["full_disk"])
+        }
     }
 }

@@ -100,48 +100,46 @@ extension SystemTests {
             }
         }
 
-        #if os(Linux)
-            @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-            func `stops with an error when its disk is full, and detection continues`() async throws {
-                try await TestBed.run { bed in
-                    let disk = try #require(SmallDisk(at: bed.path("disk"), mebibytes: 2))
-                    let detector = try await bed.detector("--record", bed.path("disk/recording"))
-                    let watch = try await bed.watch(detector)
-                    let first = try bed.beat("first", to: detector, every: "50ms")
-                    try await watch.transition(of: "first", to: .trusted)
-                    disk.fill()
-                    _ = try await detector.program.note("the end") {
-                        $0.contains("level=error") && $0.contains("recording stopped")
-                            && $0.contains("No space left")
-                    }
-                    let line = try await watch.line("the end") { $0.contains(#""code":"recording-stopped""#) }
-                    #expect(line.contains("No space left"))
-
-                    // Detection continues.
-                    let second = try bed.beat("second", to: detector, every: "50ms")
-                    try await watch.transition(of: "second", to: .trusted)
-                    for node in [first, second] { node.crash() }
-                    try await watch.transition(of: "second", to: .suspected)
-                    // A new recording cannot start while the disk is full, and the request is refused.
-                    let refused = try bed.phi("record", "--control", detector.control, "--on")
-                    #expect(try await refused.exit() == 2)
-                    #expect(refused.errors.joined().contains("No space left"), "\(refused.errors)")
-                    detector.program.terminate()
-                    #expect(try await detector.program.exit() == 0)
-
-                    // The part that was written before replays to the same events.
-                    let replay = try bed.phi(
-                        "replay", bed.path("disk/recording"), "--events", bed.path("events.ndjson"))
-                    #expect(try await replay.exit() == 0, "\(replay.errors)")
-                    let published = try watch.output.compactMap(Verdict.init).filter {
-                        $0.json.contains(#""node":"first""#)
-                    }
-                    let emittedAgain = try bed.contents("events.ndjson").split(separator: "\n").map(String.init)
-                        .compactMap(Verdict.init)
-                    #expect(emittedAgain.count >= 2 && published.starts(with: emittedAgain))
+        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+        func `stops with an error when its disk is full, and detection continues`() async throws {
+            try await TestBed.run { bed in
+                let disk = try #require(SmallDisk(at: bed.path("disk"), mebibytes: 2))
+                let detector = try await bed.detector("--record", bed.path("disk/recording"))
+                let watch = try await bed.watch(detector)
+                let first = try bed.beat("first", to: detector, every: "50ms")
+                try await watch.transition(of: "first", to: .trusted)
+                disk.fill()
+                _ = try await detector.program.note("the end") {
+                    $0.contains("level=error") && $0.contains("recording stopped")
+                        && $0.contains("No space left")
                 }
+                let line = try await watch.line("the end") { $0.contains(#""code":"recording-stopped""#) }
+                #expect(line.contains("No space left"))
+
+                // Detection continues.
+                let second = try bed.beat("second", to: detector, every: "50ms")
+                try await watch.transition(of: "second", to: .trusted)
+                for node in [first, second] { node.crash() }
+                try await watch.transition(of: "second", to: .suspected)
+                // A new recording cannot start while the disk is full, and the request is refused.
+                let refused = try bed.phi("record", "--control", detector.control, "--on")
+                #expect(try await refused.exit() == 2)
+                #expect(refused.errors.joined().contains("No space left"), "\(refused.errors)")
+                detector.program.terminate()
+                #expect(try await detector.program.exit() == 0)
+
+                // The part that was written before replays to the same events.
+                let replay = try bed.phi(
+                    "replay", bed.path("disk/recording"), "--events", bed.path("events.ndjson"))
+                #expect(try await replay.exit() == 0, "\(replay.errors)")
+                let published = try watch.output.compactMap(Verdict.init).filter {
+                    $0.json.contains(#""node":"first""#)
+                }
+                let emittedAgain = try bed.contents("events.ndjson").split(separator: "\n").map(String.init)
+                    .compactMap(Verdict.init)
+                #expect(emittedAgain.count >= 2 && published.starts(with: emittedAgain))
             }
-        #endif
+        }
     }
 
     @Suite struct `A what-if answer` {

@@ -31,18 +31,16 @@ extension SystemTests {
             try await run("hidden")
         }
 
-        #if os(Linux)
-            @Test(.tags(.slow), .enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-            func `end after a restart what began on a full disk`() async throws {
-                let disk = try #require(SmallDisk(mebibytes: 8))
-                try await TestBed.run { bed in
-                    try await bed.python(
-                        .own("receivers/notifications"), "--phi", try TestBed.phi, "--disk", disk.path, "disk"
-                    ).expectSuccess()
-                }
-                disk.makeRoom()
+        @Test(.tags(.slow), .enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+        func `end after a restart what began on a full disk`() async throws {
+            let disk = try #require(SmallDisk(mebibytes: 8))
+            try await TestBed.run { bed in
+                try await bed.python(
+                    .own("receivers/notifications"), "--phi", try TestBed.phi, "--disk", disk.path, "disk"
+                ).expectSuccess()
             }
-        #endif
+            disk.makeRoom()
+        }
 
         private func run(_ parts: String...) async throws { try await run(parts: parts) }
 

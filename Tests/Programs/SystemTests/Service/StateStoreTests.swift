@@ -96,50 +96,48 @@ extension SystemTests {
             }
         }
 
-        #if os(Linux)
-            @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
-            func `continues without persistence on a full disk, and reports it`() async throws {
-                try await TestBed.run { bed in
-                    let disk = try #require(SmallDisk(at: bed.path("disk"), mebibytes: 4))
-                    func start() async throws -> RunningDetector {
-                        try await bed.persistentDetector(in: "disk/state")
-                    }
-                    let first = try await start()
-                    let watch = try await bed.watch(first, from: "beginning")
-                    let node = try bed.beat("node", to: first)
-                    try await watch.transition(of: "node", to: .trusted)
-                    disk.fill()
-                    try await first.tuneUntilStoreIsLost()
-                    _ = try await first.program.note("the loss") { $0.contains("level=error") && $0.contains("full") }
-                    #expect(
-                        try await bed.text(of: "status", at: first).contains {
-                            $0.contains("persistence disabled")
-                        })
-                    let notice = try await watch.storeLoss()
-                    #expect(notice.explanation.contains("full"))
-                    #expect(try await watch.notice("incident-opened").incident?.kind == .blind)
-                    node.terminate()
-                    let last = try await watch.transition(of: "node", to: .left)
-                    // A busy detector may have reported a pause since.
-                    let sequences = watch.events.map(\.place.sequence)
-                    #expect(sequences == Array(1...UInt64(sequences.count)))
-
-                    // A restart succeeds while the disk is still full, again without persistence.
-                    first.program.crash()
-                    _ = try await first.program.exit()
-                    let second = try await start()
-                    _ = try await second.program.note("the loss") { $0.contains("level=error") }
-                    _ = try await watch.storeLoss(after: last.place.epoch)
-                    second.program.terminate()
-                    #expect(try await second.program.exit() == 0)
-
-                    disk.makeRoom()
-                    let third = try await start()
-                    #expect(third.program.errors.contains { $0.contains("started a new event log") })
-                    #expect(try third.status.stateStore?.lost == nil)
+        @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+        func `continues without persistence on a full disk, and reports it`() async throws {
+            try await TestBed.run { bed in
+                let disk = try #require(SmallDisk(at: bed.path("disk"), mebibytes: 4))
+                func start() async throws -> RunningDetector {
+                    try await bed.persistentDetector(in: "disk/state")
                 }
+                let first = try await start()
+                let watch = try await bed.watch(first, from: "beginning")
+                let node = try bed.beat("node", to: first)
+                try await watch.transition(of: "node", to: .trusted)
+                disk.fill()
+                try await first.tuneUntilStoreIsLost()
+                _ = try await first.program.note("the loss") { $0.contains("level=error") && $0.contains("full") }
+                #expect(
+                    try await bed.text(of: "status", at: first).contains {
+                        $0.contains("persistence disabled")
+                    })
+                let notice = try await watch.storeLoss()
+                #expect(notice.explanation.contains("full"))
+                #expect(try await watch.notice("incident-opened").incident?.kind == .blind)
+                node.terminate()
+                let last = try await watch.transition(of: "node", to: .left)
+                // A busy detector may have reported a pause since.
+                let sequences = watch.events.map(\.place.sequence)
+                #expect(sequences == Array(1...UInt64(sequences.count)))
+
+                // A restart succeeds while the disk is still full, again without persistence.
+                first.program.crash()
+                _ = try await first.program.exit()
+                let second = try await start()
+                _ = try await second.program.note("the loss") { $0.contains("level=error") }
+                _ = try await watch.storeLoss(after: last.place.epoch)
+                second.program.terminate()
+                #expect(try await second.program.exit() == 0)
+
+                disk.makeRoom()
+                let third = try await start()
+                #expect(third.program.errors.contains { $0.contains("started a new event log") })
+                #expect(try third.status.stateStore?.lost == nil)
             }
-        #endif
+        }
     }
 }
 

@@ -1,11 +1,6 @@
 import Benchmark
+import Glibc
 import PhiAccrual
-
-#if canImport(Glibc)
-    import Glibc
-#else
-    import Darwin
-#endif
 
 /// The design of most systems, for comparison: a window of the last thousand gaps per node, and φ of all nodes polled
 /// once a second.
