@@ -1,5 +1,5 @@
-import PhiHeartbeatProtocol
 import PhiAccrual
+import PhiHeartbeatProtocol
 import PhiPlatformFoundation
 
 extension NetworkProfile {
@@ -13,14 +13,6 @@ extension NetworkProfile {
             throw InvalidNetworkProfile(reason: "must be a JSON object as 'phi fit' writes it")
         }
     }
-}
-
-private struct FormerKey: CodingKey {
-    let stringValue: String
-    var intValue: Int? { nil }
-
-    init(stringValue: String) { self.stringValue = stringValue }
-    init?(intValue: Int) { nil }
 }
 
 extension NetworkProfile: Codable {
@@ -62,8 +54,7 @@ extension NetworkProfile: Codable {
         }
         let lateness: LatenessProfile
         do {
-            let tables = FormerName.Document.profile.removingFormerKeys(from: tables, in: Keys.lateness.rawValue)
-            lateness = try LatenessProfile(tables: tables, deviation: deviation)
+            lateness = try LatenessProfile(tables: FormerProfile.renaming(tables), deviation: deviation)
         } catch {
             throw InvalidNetworkProfile(place: "lateness.\(error.place)", reason: error.reason)
         }
@@ -111,15 +102,11 @@ extension NetworkProfile.Calibration: Codable {
 
     package init(from decoder: any Decoder) throws {
         let object = try decoder.container(keyedBy: Keys.self)
-        let former = try decoder.container(keyedBy: FormerKey.self)
-        let formerKey = FormerName.Document.profile.names(in: "calibration")
-            .filter { $0.present == Keys.log10Errors.rawValue && !object.contains(.log10Errors) }
-            .map { FormerKey(stringValue: $0.former) }.first(where: former.contains)
-        let numbers = "numbers, one for each trace"
+        let formerErrors = object.contains(.log10Errors) ? nil : try FormerProfile.log10Errors(from: decoder)
         try self.init(
             heartbeats: object.read(.heartbeats, as: "a whole number above 0") { $0 > 0 },
             policy: object.read(.policy, as: "a text"),
-            log10Errors: formerKey.map { try former.read($0, as: numbers) } ?? object.read(.log10Errors, as: numbers))
+            log10Errors: formerErrors ?? object.read(.log10Errors, as: "numbers, one for each trace"))
     }
 
     package func encode(to encoder: any Encoder) throws {

@@ -107,8 +107,7 @@ class SecuredDetector(Detector):
         return sum(count for kind, count in self.status()["security"]["refused"].items() if kind in kinds)
 
     def received(self):
-        former = ("late", "repeated", "older-incarnation")  # they repeat other outcomes
-        return sum(count for outcome, count in self.status()["heartbeats"].items() if outcome not in former)
+        return sum(self.status()["heartbeats"].values())
 
     def node(self, name):
         return ask(self.admin, "nodes", node=name).get("ok", {"nodes": [{}]})["nodes"][0]

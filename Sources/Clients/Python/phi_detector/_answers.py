@@ -82,8 +82,6 @@ class Status(TypedDict, total=False):
     heartbeats: dict[str, int]
     malformed: dict[str, int]
     timestamp_uncertainty_seconds: float
-    #: The former name of the key above.
-    stamp_error_seconds: float
     holds: list[str]
     silent_carriers: list[dict[str, Any]]
     alert_pauses: list[dict[str, Any]]

@@ -378,9 +378,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         uptimeSeconds = try object.decode(Double.self, forKey: .uptimeSeconds)
         levels = try object.decode([LevelPolicy].self, forKey: .levels)
         nodes = try object.decode(Int.self, forKey: .nodes)
-        // The control socket repeats some outcomes under their former names. A sum must count them once.
-        heartbeats = FormerName.Document.status.removingFormerKeys(
-            from: try object.decode([String: Int64].self, forKey: .heartbeats), in: CodingKeys.heartbeats.rawValue)
+        heartbeats = try object.decode([String: Int64].self, forKey: .heartbeats)
         malformed = try object.decode([String: Int64].self, forKey: .malformed)
         timestampUncertaintySeconds = try object.decode(Double.self, forKey: .timestampUncertaintySeconds)
         endpoints = try object.decode([String: [String]].self, forKey: .endpoints)

@@ -58,7 +58,6 @@ extension NoticeMessage {
         if let shortfall = notice.shortfall {
             numbers["mistakes_per_heartbeat"] = shortfall.mistakesPerHeartbeat
             numbers["possible_within_seconds"] = shortfall.possibleWithin?.seconds
-            numbers = FormerName.Document.notice.addingFormerKeys(to: numbers, in: "numbers")
         }
         if let restart = notice.restart {
             meaning = .restarted(

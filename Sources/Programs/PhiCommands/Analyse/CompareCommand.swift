@@ -60,7 +60,6 @@ struct CompareCommand: AsyncParsableCommand {
     var campaign: [String] = []
     @Flag(help: "Print a check instead: whether the adaptive algorithm keeps its budgets of false suspicions.")
     var checkBudgets = false
-    @Flag var formerFlags: [FormerFlag] = []
     @Flag(help: "Print one JSON object.")
     var json = false
     @Option(
@@ -74,22 +73,7 @@ struct CompareCommand: AsyncParsableCommand {
     @OptionGroup(title: "Reading traces")
     var reading: TraceArguments
 
-    /// A flag under its name of version 0.1.0. The help does not show it.
-    struct FormerFlag: EnumerableFlag {
-        let name: FormerName
-
-        static let allCases = FormerName.all(in: .flag(command: "compare")).map(FormerFlag.init)
-        static func name(for flag: FormerFlag) -> NameSpecification {
-            .customLong(String(flag.name.former.dropFirst(2)))
-        }
-        static func help(for flag: FormerFlag) -> ArgumentHelp? { .hidden }
-    }
-
-    mutating func validate() throws {
-        let aliased = formerFlags.map(\.name.present)
-        if aliased.contains("--hold-out") { holdOut = true }
-        if aliased.contains("--cold-start") { coldStart = true }
-        if aliased.contains("--check-budgets") { checkBudgets = true }
+    func validate() throws {
         guard synthetic || !traces.isEmpty else {
             throw ValidationError("no traces: name at least one trace to read, or use --synthetic")
         }
@@ -117,9 +101,6 @@ struct CompareCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if let warning = FormerName.warning(about: formerFlags.map { ($0.name, nil) }) {
-            Console.note("phi: \(warning)")
-        }
         let files = try reading.files(traces)
         let families = synthetic ? SyntheticFamily.allCases.map { RecordingSource.synthetic($0, seed: seed) } : []
         let work = ParallelRuns(sources: files.map(RecordingSource.file) + families)
@@ -163,7 +144,7 @@ struct CompareCommand: AsyncParsableCommand {
         throws
     {
         if json {
-            Console.print(try FormerName.Document.comparison.json(notes.adding(to: results)))
+            Console.print(try WireJSON.encode(notes.adding(to: results)))
         } else {
             for line in notes.lines { Console.print(line) }
             Console.print("Timeouts alone are compared: traces have no closed connections.")

@@ -89,7 +89,7 @@ struct FitCommand: ParsableCommand {
         let profile = try NetworkProfile(
             name: name, kind: kind, description: description, provenance: fit.sources, estimator: ProfileFit.estimator,
             calibration: fit.calibration, lateness: fit.lateness)
-        let json = try FormerName.Document.profile.json(profile)
+        let json = try WireJSON.encode(profile)
         if output == "-" {
             Console.print(json)
             progress.clear()

@@ -143,7 +143,7 @@ struct ReplayRun {
             if !unused.isEmpty { output.note("not looked at: " + unused.joined(separator: ". ")) }
         }
         try output.finish(page: page(of: report, output.digest))
-        guard !command.json else { return Console.print(try FormerName.Document.replay.json(report)) }
+        guard !command.json else { return Console.print(try WireJSON.encode(report)) }
         for line in report.lines {
             Console.print(line)
         }

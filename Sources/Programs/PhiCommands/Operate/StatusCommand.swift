@@ -54,7 +54,7 @@ struct StatusCommand: AsyncParsableCommand {
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
-    struct Report {
+    struct Report: Encodable {
         var service: StatusAnswer
         var nodes: [NodesAnswer.Node]
         /// The open ones.
@@ -73,19 +73,7 @@ struct StatusCommand: AsyncParsableCommand {
         /// The verdict on the whole fleet, for a terminal.
         var headline: String?
 
-        /// Only the service has former keys. The names of labels and levels are the user's.
-        var json: [UInt8] {
-            get throws {
-                var json = Array(#"{"degraded":"#.utf8) + (try WireJSON.encode(degraded))
-                json += Array(#","dropped":"#.utf8) + (try WireJSON.encode(dropped))
-                json += Array(#","incidents":"#.utf8) + (try WireJSON.encode(incidents))
-                json += Array(#","nodes":"#.utf8) + (try WireJSON.encode(nodes))
-                json += #","service":"#.utf8
-                json += try FormerName.Document.status.json(service)
-                json += Array(#","warnings":"#.utf8) + (try WireJSON.encode(warnings))
-                return json + [UInt8(ascii: "}")]
-            }
-        }
+        private enum CodingKeys: String, CodingKey { case degraded, dropped, incidents, nodes, service, warnings }
     }
 
     func validate() throws {
@@ -110,7 +98,7 @@ struct StatusCommand: AsyncParsableCommand {
         }
         let report = try report(from: &client, in: state)
         if json {
-            Console.print(try report.json)
+            Console.print(try WireJSON.encode(report))
         } else {
             for line in lines(report) { Console.print(line) }
         }

@@ -151,7 +151,7 @@ struct EventSockets: ~Copyable {
         } catch {
             request = .failure(error)
         }
-        let sink = outbox.sink(envelope: Array(frames.dropLast()), for: outline).addingFormerKeys(for: request)
+        let sink = outbox.sink(envelope: Array(frames.dropLast()), for: outline)
         return .request(ReceivedRequest(request: request, sink: sink, address: address, sender: sender))
     }
     enum Incoming {

@@ -7,17 +7,13 @@ extension ConfigurationBuilder {
     private static let synonyms = ["tz": "timezone", "cron": "schedule", "schedule": "cron"]
 
     /// Calls `parse` for each entry of a mapping. Reports unknown keys, and ignores keys without a value.
-    /// A former name of one of the keys stands for that key.
     mutating func entries(
         of value: RawValue, _ path: String, expected: String, keys: [String],
         _ parse: (inout ConfigurationBuilder, _ key: String, RawValue) -> Void
     ) {
         let entries = names(of: value, path, expected: expected)
         for (entry, written) in entries {
-            let name = presentName(of: written, in: .configuration, at: entry.location, valid: keys) { key in
-                entries.contains { $0.name == key && !$0.entry.value.isNothing }
-            }
-            guard var name else { continue }
+            var name = written
             if let synonym = Self.synonyms[name], keys.contains(synonym) {
                 if entries.contains(where: { $0.name == synonym }) {
                     report(entry.location, "\"\(name)\" and \"\(synonym)\" mean the same, and both are set: remove one")

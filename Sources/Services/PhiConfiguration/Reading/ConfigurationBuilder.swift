@@ -47,8 +47,6 @@ struct ConfigurationBuilder {
     var incidentSettings: [PolicyScope: [String: (text: String, location: SourceLocation)]] = [:]
     /// Endpoints by key. Their key's check runs after all sources are parsed.
     var endpoints: [String: [(endpoint: Endpoint, location: SourceLocation)]] = [:]
-    /// Where each name of version 0.1.0 was used first.
-    var formerNames: [FormerName: SourceLocation] = [:]
 
     mutating func report(_ location: SourceLocation, _ sentence: String) {
         problems.append(ConfigurationProblem(location, sentence))

@@ -55,7 +55,7 @@ package struct ConfigurationSources: Sendable {
         builder.configuration.provenance.isFileEmpty = isFileEmpty
         return EffectiveConfiguration(
             builder,
-            warnings: warnings + builder.formerNameWarnings + builder.configuration.timeoutWarnings
+            warnings: warnings + builder.configuration.timeoutWarnings
                 + builder.configuration.limits.warnings + builder.configuration.incidentWarnings
                 + builder.configuration.notifyWarnings)
     }
@@ -94,11 +94,7 @@ extension ConfigurationBuilder {
         }
         var warnings: [String] = []
         for (name, text) in environment.sorted(by: { $0.key < $1.key }) where name.hasPrefix("PHI_") {
-            let present = presentName(of: name, in: .variable, at: .variable(name), valid: keys.keys) { variable in
-                environment[variable]?.isEmpty == false
-            }
-            guard let present else { continue }
-            if let key = keys[present] {
+            if let key = keys[name] {
                 do throws(UnreadableYAML) {
                     let value = try RawValue(variable: name, text)
                     if case .nothing = value.content { continue }

@@ -95,7 +95,6 @@ extension ConfigurationBuilder {
             if let first = settings.first { refusePattern(group, at: first.value.location) }
             let own = applying(settings)
             found += own.problems
-            formerNames = own.formerNames
             groups[group] = GroupSettings(settings.map(\.key.name), of: own.configuration)
         }
         configuration.groups = groups
