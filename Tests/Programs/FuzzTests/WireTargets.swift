@@ -141,7 +141,8 @@ extension FuzzTarget {
             let ping = try url.request(for: target, body: Array(text[path.endIndex...].utf8), agent: "Alertmanager/")
                 .ping
         else { return }
-        let shared = SharedPing.pings(in: try WireJSON.encode([SharedPing(ping)]))
+        let json = OrderedPing.json(of: [OrderedPing(id: "a", ping: ping, at: 0)])
+        let shared = OrderedPing.all(in: json).map(\.ping)
         try require(
             shared.map(\.heartbeat) == [ping.heartbeat] && shared[0].options == ping.options,
             "a ping passes through etcd")

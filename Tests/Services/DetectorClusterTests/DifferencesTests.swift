@@ -18,7 +18,7 @@ import Testing
         return cluster.members[name].flatMap { TargetList(targets).write(for: $0, maxBytes: maxBytes) }
     }
 
-    private mutating func register(_ name: String, release: String?, settings: [String: String]) {
+    private mutating func register(_ name: String, release: String, settings: [String: String]) {
         let registration = Registration(isListening: true, settings: settings, release: release)
         let lease = cluster.members[name]?.lease ?? 0
         cluster.etcd.commit(
@@ -56,8 +56,8 @@ import Testing
 
     @Test mutating func `count in the settings only within one release`() {
         register("b", release: ProgramVersion.current, settings: ["notify": "2"])
-        register("c", release: nil, settings: ["notify": "2"])
+        register("c", release: "0.9.0", settings: ["notify": "2"])
         #expect(differences.problems == ["the detector b has other settings than this one: compare notify"])
-        #expect(differences.warnings == ["the detector c runs an older version: finish the upgrade"])
+        #expect(differences.warnings == ["the detector c runs version 0.9.0: finish the upgrade"])
     }
 }

@@ -5,26 +5,6 @@ import Testing
 
 @testable import PhiDetectorCluster
 
-@Suite struct `A cluster with a detector of an earlier release` {
-    @Test func `keeps to one lease of presence, and to opinions on leases, until that one is gone`() throws {
-        var cluster = SimulatedCluster(["a"])
-        cluster.etcd.leases.insert(999)
-        let registration = Array(#"{"holds":[],"listening":true}"#.utf8)
-        cluster.etcd.commit(Transaction(operations: [.put(cluster.keys.detector("old"), registration, lease: 999)]))
-        for node in 0..<130 { try cluster.publish(.trusted, of: "\(node)", by: "a") }
-        cluster.settle()
-        #expect(Array(cluster.view.leases.keys) == [SimulatedCluster.presenceLease])
-        #expect(cluster.view.nodes.values.allSatisfy { $0.opinions["a"]?.lease == cluster.members["a"]?.lease })
-        let leader = cluster.leader.revision
-
-        cluster.etcd.end(lease: 999)
-        try cluster.publish(.trusted, by: "a")
-        cluster.settle()
-        #expect(cluster.view.leases.count == 2 && cluster.leader.revision == leader)
-        #expect(cluster.view.nodes.values.allSatisfy { $0.opinions["a"]?.lease == 0 })
-    }
-}
-
 @Suite struct `A node that a cluster trusts` {
     var cluster = SimulatedCluster(["a", "b"])
     let node: NodeIdentity

@@ -4,8 +4,8 @@ import PhiClient
 /// Counts the opinions on one node. Every detector comes to the same result from the same keys.
 ///
 /// A verdict needs a majority of the detectors that have a vote on the node. Unlike the fixed quorum of a reader, that may be one vote alone.
-/// Two things count more than a majority, unless a detector before release 0.9.0 is registered. A heartbeat overrules silence, as
-/// `Inquiry` explains. And a goodbye has no vote once another detector has heard the node since.
+/// Two things count more than a majority. A heartbeat overrules silence, as `Inquiry` explains.
+/// And a goodbye has no vote once another detector has heard the node since.
 ///
 /// An owner has no vote on a node while:
 /// - it has not yet read the pauses, tunings, and jobs of the cluster;
@@ -38,7 +38,7 @@ struct ClusterBallot {
     var isSearchOpen = false
     /// Whether an operator has forgotten the node since its last verdict.
     var isForgottenByOperator = false
-    /// False for a job, and while an older detector is registered.
+    /// False for a job.
     let countsProofs: Bool
     /// When this start of the node was last heard, in Unix nanoseconds; nil if that is unknown, or does not count.
     private let heardAt: Int64?
@@ -53,7 +53,7 @@ struct ClusterBallot {
         heardAt: Int64?
     ) {
         let stored = view.nodes[node]?.record ?? Stored()
-        let countsProofs = view.countsProofs && !view.hasJob(node)
+        let countsProofs = !view.hasJob(node)
         let heardAt = countsProofs ? heardAt : nil
         let outdated = opinions.filter {
             $1.incarnation == stored.value?.incarnation && Goodbye.isOutdated($1.leftAt, by: heardAt)

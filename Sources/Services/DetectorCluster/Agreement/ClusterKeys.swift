@@ -7,8 +7,7 @@ struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
         case definition, formerLife, sender, alerts
-        case member(String), stop(String), report(String), olderPings(String), runs(NodeIdentity), record(
-            SharedRecord.Name)
+        case member(String), stop(String), report(String), runs(NodeIdentity), record(SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
         case claim(GroupName, job: JobName), candidate(id: String, GroupName), silentCarrier, targets(String)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
@@ -65,9 +64,6 @@ struct ClusterKeys: Sendable {
     /// Each key holds pings of a job, which all detectors apply in the order of the keys' revisions. A key is deleted when the job's
     /// shared record includes it, except for the last two keys.
     func runs(of node: NodeIdentity) -> KeyRange { .below("\(prefix)runs/\(node)/") }
-    /// Detectors before version 0.6 pass pings on through these keys.
-    var pings: KeyRange { .below(prefix + "pings/") }
-    func pings(at detector: String) -> String { pings.start + detector }
     var presence: KeyRange { .below(prefix + "present/") }
     func presence(_ node: NodeIdentity) -> String { "\(prefix)present/\(node)" }
 
@@ -113,7 +109,6 @@ struct ClusterKeys: Sendable {
         case ("alerts", 1): .alerts
         case ("members", 2): .member(parts[1])
         case ("stopped", 2): .stop(parts[1])
-        case ("pings", 2): .olderPings(parts[1])
         case ("reports", 2): .report(parts[1])
         case ("targets", 2): .targets(parts[1])
         case ("runs", 4): node.map(Meaning.runs)

@@ -43,11 +43,11 @@ extension ClusterMember {
         }
         ballot.waitingLevels = waits.levelsAwaitingWitnesses(of: node, ballot, in: view, at: now)
         // Thousands of keys on the detector's lease would make each write slow.
-        own?.lease = view.isUpgraded ? lease : nil
+        own?.lease = lease
         let ownKey = keys.opinion(on: node, of: name)
         var operations: [Transaction.Operation] = []
         if let own, own != stored.opinions[name]?.value {
-            operations.append(.put(ownKey, json: own, lease: own.lease == nil ? lease : 0))
+            operations.append(.put(ownKey, json: own))
         }
         if own == nil, all.opinions[name] != nil { operations.append(.delete(ownKey)) }
         if own?.isMiss == true, !view.hasJob(node),
@@ -260,9 +260,7 @@ extension ClusterMember {
 
         // A new start is a new presence, so it does not inherit the lead.
         let isPresent = view.presence(of: node) != 0
-        // A detector of release 0.2.0 would restore the presence of a paused node again and again.
-        let isTrusted =
-            record?[level] == .trusted && !(ballot.isAway(level: level) && view.isUpgraded)
+        let isTrusted = record?[level] == .trusted && !ballot.isAway(level: level)
         if isTrusted, isPresent, record?.life == ballot.record?.life { return operations }
         // After the lease of presence has ended, a verdict alone may be out of date.
         if isTrusted, isUp(node), let local = table[own: node],
@@ -316,8 +314,7 @@ extension ClusterMember {
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }
-            var evidence = local?.transitions[level]?.message.map(withoutOwnHold)
-            if !view.countsProofs { evidence?.omitNewDomains() }
+            let evidence = local?.transitions[level]?.message.map(withoutOwnHold)
             record.verdicts[level] = motion.verdict
             if level == 0 { record.leftAt = motion.verdict == .left ? events.time.unixNanoseconds : nil }
             record.timeouts[level] = evidence?.threshold.seconds ?? record.timeouts[level]
@@ -336,12 +333,4 @@ extension ClusterMember {
 
 extension UInt32 {
     fileprivate var successor: UInt32 { self == .max ? self : self + 1 }
-}
-
-extension TransitionMessage {
-    /// An older detector would make other incidents of the same events. Its registration does not say whether it knows carriers.
-    fileprivate mutating func omitNewDomains() {
-        carrier = nil
-        note(nil)
-    }
 }

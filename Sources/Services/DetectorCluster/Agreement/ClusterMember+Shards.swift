@@ -30,10 +30,7 @@ extension ClusterMember {
 
     /// Whether a detector that may hear the node has not said yet that it does not.
     func isSearchOpen(_ stored: ClusterView.Node) -> Bool {
-        view.detectors.contains { detector, registration in
-            registration.value?.version != nil && !view.isDeaf(detector) && detector != name
-                && stored.opinions[detector] == nil
-        }
+        view.detectors.keys.contains { $0 != name && !view.isDeaf($0) && stored.opinions[$0] == nil }
     }
 
     /// The detector that hears a trusted node, if the others have waited for it in vain.

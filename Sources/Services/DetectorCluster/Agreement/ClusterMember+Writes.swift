@@ -18,7 +18,7 @@ extension ClusterMember {
     /// The next writes. Call it again once the view has them, or if they failed.
     /// - Parameter limit: Maximum number of nodes or groups in it.
     mutating func nextTransaction(limit: Int, at now: Instant, civil: Timestamp) -> Transaction? {
-        guard let definition = view.definition.value, !isNameTaken else { return nil }
+        guard let definition = view.definition.value, obstacle == nil else { return nil }
         let key = keys.detector(name)
         guard isRegistered, view.detectors[name]?.value == registration else {
             return Transaction(

@@ -56,8 +56,17 @@ struct ClusterMember: Sendable {
 
     var keys: ClusterKeys { view.keys }
     var isRegistered: Bool { view.detectors[name]?.lease == lease }
-    /// By another detector, or by an earlier run of this one whose lease has not ended.
-    var isNameTaken: Bool { view.detectors[name] != nil && !isRegistered }
+    /// Why it may not register; nil if it may, or has. The cause may be a detector that has died, and whose lease has not ended yet.
+    var obstacle: String? {
+        guard !isRegistered else { return nil }
+        if view.detectors[name] != nil {
+            return "another detector is up under the name \(name): give each detector its own --name"
+        }
+        return view.tooOldDetectors.first.map {
+            "the detector \($0) is older than version 0.9.0: upgrade the whole cluster to 0.9.0 first, "
+                + "or stop all older detectors before you start this one"
+        }
+    }
 
     var presenceLevel: Int? { view.definition.value?.presence.flatMap(levels.firstIndex) }
 
@@ -229,7 +238,7 @@ struct ClusterMember: Sendable {
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
-            case .definition, .formerLife, .hold, .record, .member, .stop, .sender, .alerts, .report, .olderPings,
+            case .definition, .formerLife, .hold, .record, .member, .stop, .sender, .alerts, .report,
                 .runs, .silentCarrier, .targets:
                 break
             }

@@ -50,25 +50,21 @@ struct ClusterDefinition: Codable, Hashable, Sendable {
 
 /// A living detector.
 struct Registration: Codable, Hashable, Sendable {
-    /// The first version that knows the keys `runs` and `reports`, and takes pings from other detectors.
-    static let versionWithRuns = 3
-    /// The first version that tells other detectors its status, and warns of their trouble.
-    static let versionWithPeerStatus = 4
-    /// The first version in which a heartbeat overrules silence, and which is sure to know carriers and addresses as failure domains.
-    static let versionWithProofs = 5
+    /// Detectors with the same number understand each other's keys, and count votes alike. Release 0.9.0 was the first with this one.
+    static let presentVersion = 5
 
     var isListening = false
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
-    /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
-    var version: Int? = versionWithProofs
+    /// Nil stands for the lowest version.
+    var version: Int? = presentVersion
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
     /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
     var since: Int64?
-    /// A fingerprint of each setting that all detectors should share. Nil before release 0.5.0.
+    /// A fingerprint of each setting that all detectors should share.
     var settings: [String: String]?
-    /// The version of the program. Nil before release 0.9.0.
+    /// The version of the program. Nil only if the detector is too old.
     var release: String? = ProgramVersion.current
 
     private enum CodingKeys: String, CodingKey {
@@ -77,7 +73,7 @@ struct Registration: Codable, Hashable, Sendable {
         case isListening = "listening"
     }
 
-    func hasVersion(_ needed: Int) -> Bool { (version ?? 0) >= needed }
+    var isTooOld: Bool { version ?? 0 < Self.presentVersion }
     func isHolding(_ scope: GroupName) -> Bool { holds.contains(.all) || holds.contains(scope) }
 }
 
@@ -96,7 +92,7 @@ struct Opinion: Codable, Hashable, Sendable {
     var levels: [AtLevel]
     /// True if only a pause spares the node the suspicion at the level of presence.
     var isAway: Bool?
-    /// If the key has no lease: that of the detector when it wrote. The opinion counts while the detector has this lease.
+    /// That of the detector when it wrote. The opinion counts while the detector has this lease. The key itself has none.
     var lease: Int64?
     /// By level, the timeout in seconds after which it has missed the node. Nil unless it misses the node at some level.
     var timeouts: [Double?]?

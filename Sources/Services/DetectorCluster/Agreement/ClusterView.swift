@@ -54,16 +54,8 @@ struct ClusterView: Sendable {
 
     init(_ keys: ClusterKeys) { self.keys = keys }
 
-    /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
-    var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
-    /// Whether no detector before release 0.9.0 is registered. Until then, the majority decides, so that all count alike.
-    var countsProofs: Bool {
-        detectors.values.allSatisfy { $0.value?.hasVersion(Registration.versionWithProofs) == true }
-    }
-    /// The registered detectors that are older than version 0.6.
-    var olderDetectors: [String] {
-        detectors.compactMap { $1.value?.hasVersion(Registration.versionWithRuns) == true ? nil : $0 }
-    }
+    /// The registered detectors that count votes by other rules than this one, sorted by name.
+    var tooOldDetectors: [String] { detectors.filter { $1.value?.isTooOld == true }.keys.sorted() }
     func hasJob(_ node: NodeIdentity) -> Bool { records[.job(node)] != nil || runs[node] != nil }
 
     var epoch: UInt64 { definition.value?.epoch ?? 0 }
@@ -72,7 +64,7 @@ struct ClusterView: Sendable {
 
     /// Whether its detector still has the lease under which it wrote an opinion.
     func isCurrent(_ opinion: Stored<Opinion>, of detector: String) -> Bool {
-        opinion.lease != 0 || opinion.value?.lease != nil && opinion.value?.lease == detectors[detector]?.lease
+        opinion.value?.lease != nil && opinion.value?.lease == detectors[detector]?.lease
     }
 
     /// Whether a leader's token is of an earlier epoch.
@@ -98,7 +90,6 @@ struct ClusterView: Sendable {
 
     /// The first one that is not full.
     func leaseForPresence(in definition: ClusterDefinition) -> Int64 {
-        guard isUpgraded else { return definition.presenceLease }
         let capacity = max(Self.keysPerLease, leases.values.reduce(0, +) / Self.maxLeases + 1)
         return Self.presenceLeases(of: definition).first { leases[$0] ?? 0 < capacity } ?? definition.presenceLease
     }
@@ -155,7 +146,7 @@ struct ClusterView: Sendable {
             runs[node] = all.isEmpty ? nil : all
         case .sender: sender = Stored(version)
         case .alerts: alerts = version.value
-        case .olderPings, nil: break
+        case nil: break
         }
         return meaning
     }

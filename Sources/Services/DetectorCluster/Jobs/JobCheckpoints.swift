@@ -82,13 +82,7 @@ struct JobCheckpoints: Sendable {
         if amended.contains(node) { return true }
         let count = view.runs[node]?.count ?? 0
         if view.records[.job(node)] == nil { return count > 0 }
-        let isDue: Bool
-        if view.olderDetectors.isEmpty {
-            isDue = count >= (now < latePingsUntil ? Self.maxKeys : Self.usualKeys)
-        } else {
-            // Older detectors read only checkpoints.
-            isDue = view.runs[node]?.last?.revision ?? 0 > view.mark(of: node)?.revision ?? 0
-        }
+        let isDue = count >= (now < latePingsUntil ? Self.maxKeys : Self.usualKeys)
         // A checkpoint cannot say that the job has left.
         return isDue && (count >= Self.maxKeys || !view.hasLeft(node))
     }

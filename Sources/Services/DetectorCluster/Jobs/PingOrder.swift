@@ -270,7 +270,6 @@ struct PingOrder: Sendable {
         written = written.filter { $0.value > view.revision }
         proposed = [:]
         var parts: [Transaction] = []
-        var forOlderDetectors: [SharedPing] = []
         var bytes = 0
         for (node, pings) in unwritten {
             guard parts.count < limits.count, bytes < limits.bytes else { break }
@@ -286,14 +285,8 @@ struct PingOrder: Sendable {
             bytes += json.count
             parts.append(Transaction(conditions: conditions, operations: [.put(key, json)]))
             proposed[node] = entries.map(\.id)
-            forOlderDetectors += entries.filter { !$0.isBroadcast && $0.waited == nil }.map { SharedPing($0.ping) }
         }
-        guard !forOlderDetectors.isEmpty, !view.olderDetectors.isEmpty else { return parts }
-        return parts + [
-            Transaction(operations: [
-                .put(view.keys.pings(at: member.name), json: forOlderDetectors, lease: member.lease)
-            ])
-        ]
+        return parts
     }
 
     mutating func noteCommit(in revision: Int64) {

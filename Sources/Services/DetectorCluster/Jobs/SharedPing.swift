@@ -7,7 +7,7 @@ struct SharedPing: Codable, Hashable, Sendable {
     private var labels: [String: String]
     private var nanoseconds: Int64
     private var reason: String?
-    /// Nil if there are none, as before version 0.4. So is `output`.
+    /// Nil if there are none. So is `output`.
     private var options: [String: String]?
     private var output: String?
 
@@ -32,11 +32,6 @@ struct SharedPing: Codable, Hashable, Sendable {
         var ping = Ping(report, of: node, interval: nanoseconds, reason: reason, output: output ?? "")
         ping.options = (try? JobOptions(texts: options ?? [:])) ?? JobOptions()
         return ping
-    }
-
-    /// The valid ones in the value of a key below `pings`.
-    static func pings(in value: [UInt8]) -> [Ping] {
-        ((try? WireJSON.decode([SharedPing].self, from: value)) ?? []).compactMap(\.ping)
     }
 }
 

@@ -16,7 +16,7 @@ package struct Candidate: Codable, Hashable, Sendable {
     package var pid: Int32
     /// The value of `--job`.
     package var job: String?
-    /// A hash of its command, which may hold a password. Nil before version 0.9.
+    /// A hash of its command, which may hold a password. Nil in a claim that a version before 0.9 has left.
     package var command: String?
 
     /// Only in a claim: true if the process has ended as it should. Nil stands for false.

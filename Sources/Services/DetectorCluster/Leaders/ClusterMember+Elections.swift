@@ -33,8 +33,8 @@ extension ClusterMember {
             if let successor = view.candidateForFailedJob(in: name) ?? view.returningCandidate(in: name) {
                 return handingOver(from: node, to: successor, definition)
             }
-            // A snapshot may have a leader that has died since. Its owners know, unless they are too old to renew its token.
-            guard view.isOutdated(group.leader), isUp(node) || !view.isUpgraded else { return nil }
+            // A snapshot may have a leader that has died since. Its owners know.
+            guard view.isOutdated(group.leader), isUp(node) else { return nil }
         }
         guard let first = group.present.min(by: { ($0.value.revision, $0.key.name) < ($1.value.revision, $1.key.name) })
         else {
@@ -45,7 +45,7 @@ extension ClusterMember {
         return electing(first.key, definition)
     }
 
-    /// Without a candidate anywhere, the next node in line leads, because a process before version 0.8 registers no candidate.
+    /// Without a candidate anywhere, the next node in line leads, because a process that may only read etcd registers no candidate.
     /// The last claim then says that the lead may return.
     private func passingOn(from former: NodeIdentity, idleFor time: Duration, _ definition: ClusterDefinition)
         -> Transaction?

@@ -41,10 +41,9 @@ struct IdleJobs {
     private func sentence(aboutUnclaimed job: JobName, lastClaim: Candidate?, waiting: Candidate?) -> String? {
         let subject = job == .unnamed ? "The job" : "The job \(job)"
         let command = job == .unnamed ? "'phi lead'" : "'phi lead --job \(job)'"
-        let version = job == .unnamed ? "0.8.0" : "0.9.0"
         func sentence(because reason: String) -> String {
             "\(subject) of group \(name) may run nowhere: \(reason), and the leader \(leader.node) has not claimed it. "
-                + "Check that \(command) runs on \(leader.node), has version \(version) or later, and can write to etcd"
+                + "Check that \(command) runs on \(leader.node), and can write to etcd"
         }
         let failure = lastClaim.flatMap {
             $0.stopped == true ? nil : "\(command) on \($0.node) has failed or lost etcd"

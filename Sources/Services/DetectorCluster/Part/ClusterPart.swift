@@ -328,7 +328,7 @@ struct ClusterPart: Sendable {
     }
 
     private mutating func updateParticipation() {
-        participation.note(isNameTaken: contact.isWatching && member.isNameTaken, at: now, into: &effects)
+        participation.note(obstacle: contact.isWatching ? member.obstacle : nil, at: now, into: &effects)
         if !mayWrite {
             participation.goOnAlone(because: "the detector no longer receives heartbeats", into: &effects)
         } else if contact.isWorking, member.isRegistered, sharing.mayVote, standing.currentAt >= member.connected {

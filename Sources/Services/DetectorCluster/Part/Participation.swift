@@ -12,7 +12,7 @@ struct Participation: Sendable {
 
     private var reported = ReportedProblems()
     private var hasEverJoined = false
-    private var nameTakenSince: Instant?
+    private var obstructedSince: Instant?
     /// When a warning was last logged; nil while there is none.
     private var warned: Instant?
 
@@ -25,7 +25,7 @@ struct Participation: Sendable {
     var takesPart: Bool { status.scope == .cluster }
 
     /// Longer than the lease of an earlier run can last, with a change of etcd's leader.
-    private var nameTimeout: Duration { leaseTime * 2 + .seconds(2) }
+    private var obstacleTimeout: Duration { leaseTime * 2 + .seconds(2) }
 
     mutating func noteSuccess(into effects: inout ClusterEffects) {
         standing.problem = nil
@@ -53,15 +53,15 @@ struct Participation: Sendable {
 
     /// The program ends only at its start. Later, subscribers may rely on its own feed.
     mutating func note(_ refusal: ClusterRefusal, at now: Instant, into effects: inout ClusterEffects) {
-        guard hasEverJoined || now - started >= nameTimeout + .seconds(18) else { return effects.refusal = refusal }
+        guard hasEverJoined || now - started >= obstacleTimeout + .seconds(18) else { return effects.refusal = refusal }
         goOnAlone(because: "\(refusal)", into: &effects)
     }
 
-    mutating func note(isNameTaken: Bool, at now: Instant, into effects: inout ClusterEffects) {
-        nameTakenSince = isNameTaken ? nameTakenSince ?? now : nil
-        guard let since = nameTakenSince, now - since > nameTimeout else { return }
-        let reason = "another detector is up under the name \(status.detector): give each detector its own --name"
-        note(ClusterRefusal(cluster: status.name, reason: reason), at: now, into: &effects)
+    /// - Parameter obstacle: Why the detector may not register at present. It is refused if that outlasts the lease of a dead detector.
+    mutating func note(obstacle: String?, at now: Instant, into effects: inout ClusterEffects) {
+        obstructedSince = obstacle == nil ? nil : obstructedSince ?? now
+        guard let obstacle, let since = obstructedSince, now - since > obstacleTimeout else { return }
+        note(ClusterRefusal(cluster: status.name, reason: obstacle), at: now, into: &effects)
     }
 
     /// The log gets each problem when it begins, and the warnings every ten minutes.

@@ -124,7 +124,7 @@ struct ClusterClock: Sendable {
         let clocks = [own] + answers.sorted { $0.key < $1.key }.map(\.value.machine)
         let voters = Set(view.members.keys).union(view.detectors.keys).count
         let majority = clocks.first { clock in 2 * clocks.count { Self.agree($0, clock) } > voters }
-        let isComplete = clocks.count >= view.detectors.count - view.olderDetectors.count
+        let isComplete = clocks.count >= view.detectors.count
         guard majority != nil || isComplete || now - question.at >= Self.timeToAnswer else { return }
 
         // A newcomer takes the time that is in use. Of two that have begun together, the first by name wins.

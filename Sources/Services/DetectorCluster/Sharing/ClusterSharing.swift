@@ -170,14 +170,6 @@ struct ClusterSharing: Sendable {
                 if case .forgotten(let node) = name, member.view.hasJob(node) {
                     checkpoints.noteChange(of: node, isGone: true, at: now)
                 }
-            case .olderPings(let detector) where member.view.olderDetectors.contains(detector):
-                for ping in SharedPing.pings(in: version.value ?? []) {
-                    requests.append(.ping(PendingPing(ping)))
-                    // The history lacks this goodbye, and would bring the job back.
-                    if ping.report == .leaving { checkpoints.noteChange(of: ping.node.identity, isGone: true, at: now) }
-                }
-            case .detector(let detector) where member.view.olderDetectors.contains(detector):
-                for node in member.view.runs.keys { checkpoints.examineSoon(node) }
             default: break
             }
         }

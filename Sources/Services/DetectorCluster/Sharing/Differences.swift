@@ -13,8 +13,8 @@ struct Differences {
 
     /// - Parameter settings: The fingerprints of this detector's settings.
     init(in view: ClusterView, from settings: [String: String]) {
-        for (name, registration) in view.detectors.sorted(by: { $0.key < $1.key }) {
-            compare(registration.value, of: name, with: settings)
+        for (name, stored) in view.detectors.sorted(by: { $0.key < $1.key }) {
+            if let registration = stored.value { compare(registration, of: name, with: settings) }
         }
         if view.detectors.count > 1, view.detectors.keys.allSatisfy({ view.targets[$0] != nil }) {
             compareTargets(in: view)
@@ -22,16 +22,15 @@ struct Differences {
         problems = problems.map(\.escapingControls)
     }
 
-    private mutating func compare(_ registration: Registration?, of name: String, with own: [String: String]) {
-        guard let theirs = registration?.settings else {
-            return problems.append(
-                "the detector \(name) is older than version 0.5: upgrade it, and until then give it each pause and tune too"
-            )
+    private mutating func compare(_ registration: Registration, of name: String, with own: [String: String]) {
+        // Such a detector cannot know that it must not join.
+        guard !registration.isTooOld, let release = registration.release else {
+            return problems.append("the detector \(name) is older than version 0.9.0: stop it, and upgrade it")
         }
-        guard registration?.release == ProgramVersion.current else {
-            let release = registration?.release.map { "version \($0)" } ?? "an older version"
-            return warnings.append("the detector \(name) runs \(release): finish the upgrade")
+        guard release == ProgramVersion.current else {
+            return warnings.append("the detector \(name) runs version \(release): finish the upgrade")
         }
+        let theirs = registration.settings ?? [:]
         let keys = Set(own.keys).union(theirs.keys).filter { own[$0] != theirs[$0] }.sorted()
         guard !keys.isEmpty else { return }
         problems.append(

@@ -8,9 +8,9 @@ struct MemberReport: Codable, Hashable, Sendable {
     var hasReceivers: Bool
     var problems: [String]
     var warning: String?
-    /// What keeps the detector from doing all its work, such as a full disk. Nil before release 0.7.0.
-    var troubles: [String]?
-    /// Nil before release 0.9.0, and until the detector loop has turned once.
+    /// What keeps the detector from doing all its work, such as a full disk.
+    var troubles: [String]
+    /// Nil until the detector loop has turned once.
     var silentCarriers: [Carrier]?
 
     private enum CodingKeys: String, CodingKey {

@@ -11,12 +11,6 @@ struct Redundancy {
 
     /// Whether each node has a sound detector, even if this one is none.
     func covers(_ detector: String) -> Bool {
-        // An older detector would not send the warning.
-        if let sender = view.sender.value,
-            view.detectors[sender]?.value?.hasVersion(Registration.versionWithPeerStatus) != true
-        {
-            return false
-        }
         let others = view.detectors.keys.filter { $0 != detector }
         let unsound = 1 + others.count { !isSound($0) }
         return unsound < min(view.definition.value?.replicas ?? 1, others.count + 1)

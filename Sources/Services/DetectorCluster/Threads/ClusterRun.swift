@@ -90,15 +90,12 @@ struct ClusterRun: ~Copyable {
         let offset = part.clock.isSettled ? part.clock.offset : nil
         link.clock.offset.withLock { $0 = offset }
         link.show(part.status, part.standing, part.fleet)
-        let endpoints =
-            effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats, fromVersion: Registration.versionWithRuns)
+        let endpoints = effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats)
         forwarder.send(effects.forwardedPings, to: endpoints, at: MonotonicClock.now)
         link.send(effects.requests)
         deliver(effects.pingAnswers)
         for answer in effects.answers { link.deliver(answer) }
-        if effects.asksPeers {
-            peers.questions.put(self.endpoints(.control, fromVersion: Registration.versionWithPeerStatus))
-        }
+        if effects.asksPeers { peers.questions.put(self.endpoints(.control)) }
         for input in effects.journal { link.send(input) }
         for input in effects.incidents { link.send(input) }
         for notice in effects.notices { link.publish(notice) }
@@ -115,12 +112,10 @@ struct ClusterRun: ~Copyable {
         undeliveredAnswers.removeAll { !forwarded.contains($0.ticket) }
     }
 
-    /// - Parameter version: A detector with an older `Registration` would refuse the key at this socket.
-    private func endpoints(_ socket: DetectorSocket, fromVersion version: Int) -> [Endpoint] {
+    /// Those of the other detectors.
+    private func endpoints(_ socket: DetectorSocket) -> [Endpoint] {
         let view = part.member.view
-        let others = view.members.filter { name, _ in
-            name != part.member.name && view.detectors[name].map { $0.value?.hasVersion(version) == true } ?? true
-        }
+        let others = view.members.filter { $0.key != part.member.name }
         let addresses = view.members.isEmpty ? formerAddresses : others.values.sorted()
         return addresses.compactMap { access.endpoint(socket, ofDetectorAt: $0) }
     }
