@@ -51,17 +51,6 @@ package struct ProblemFacts {
 
     package init() {}
 
-    /// What the status of a detector before version 0.5 shows.
-    package init(_ status: StatusAnswer) {
-        holds = status.holds ?? []
-        storeLoss = status.stateStore?.lost
-        limits = status.limits ?? []
-        cluster = status.cluster
-        invalidRoles = status.security?.problems ?? []
-        receivers = status.receivers ?? []
-        others = status.gossip?.problem.map { [Problem(.gossip, $0)] } ?? []
-    }
-
     package var problems: [Problem] {
         var all = others
         if listening == .overloaded {

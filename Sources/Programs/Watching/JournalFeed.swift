@@ -65,7 +65,7 @@ struct JournalFeed {
                 .noMatch, "this detector is not in the cluster \(cluster): name one that is with --from, or add --etcd")
         }
         guard let id = member.id else {
-            throw ControlError(.busy, "this detector has not joined the cluster yet, or is older than version 0.5")
+            throw ControlError(.busy, "this detector has not joined the cluster yet")
         }
         if let problem = member.problem { throw ControlError(.busy, problem) }
         deliver(.definition(levels: status.levels.map(\.name), id: id))

@@ -76,7 +76,7 @@ public final class PhiMembers: AsyncSequence, Sendable {
         }
 
         /// - Returns: Nil once the task is cancelled.
-        /// - Throws: `ControlError` if the detector has no such level, forbids the request, or is older than version 0.6. Also if a
+        /// - Throws: `ControlError` if the detector has no such level, or forbids the request. Also if a
         ///   name, an endpoint, or the invitation is invalid.
         public mutating func next() async throws -> MemberChange? {
             while loop != nil, !Task.isCancelled {

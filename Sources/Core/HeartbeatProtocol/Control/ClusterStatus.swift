@@ -25,7 +25,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// What the cluster works around, such as nodes that do not reach the detectors that should watch them; nil if nothing.
     public var warning: String?
 
-    /// The random id of the cluster; nil until it is known, and from a detector before version 0.5, as are the following.
+    /// The random id of the cluster; nil until it is known.
     public var id: String?
     /// The number of nodes in the whole cluster.
     public var nodes: Int?
@@ -35,9 +35,9 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var sender: String?
     /// A sentence for each detector whose settings or version differ from those of this one.
     public var differences: [String]?
-    /// What else is wrong at any detector of the cluster, such as its clock; nil from a detector before version 0.6.
+    /// What else is wrong at any detector of the cluster, such as its clock.
     public var problems: [String]?
-    /// The carriers that most detectors find silent; nil while the scope is `local`, and from a detector before version 0.9.
+    /// The carriers that most detectors find silent; nil while the scope is `local`.
     package var silentCarriers: [Carrier]?
 
     package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }

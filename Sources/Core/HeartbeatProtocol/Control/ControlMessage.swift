@@ -141,8 +141,7 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public struct AtLevel: Codable, Hashable, Sendable {
             /// `new`, `learning`, `trusted`, `suspected`, `held`, `paused`, or `left`.
             public var state: String
-            /// The level's last published verdict. It differs from `state` while the node is paused or held. Nil from a
-            /// detector before version 0.2, as is `since`.
+            /// The level's last published verdict. It differs from `state` while the node is paused or held.
             public var verdict: String?
             /// When the state began; nil if unknown.
             public var since: Timestamp?
@@ -174,7 +173,6 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public var node: String?
         /// The node’s key in heartbeats, as 16 hexadecimal digits.
         public var key: String
-        // A detector of an earlier version does not say `state`, `late`, `life`, and `restarts`.
         /// Its state at all levels: `suspected` if any level suspects it, else that of the first level.
         public var state: String?
         /// When that state began; nil if unknown.
@@ -203,7 +201,7 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public var expectedSeconds: Double?
         /// Number of heartbeats that are missing in the present silence.
         public var missing: Int64
-        /// Number of heartbeats that never arrived since the node started; nil from a detector before version 0.2.
+        /// Number of heartbeats that never arrived since the node started.
         public var lost: Int64?
         /// Number of heartbeats that were discarded, such as duplicates.
         public var discarded: Int64
@@ -318,8 +316,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var endpoints: [String: [String]]
     /// Nil for a service without a state store.
     public var stateStore: StateStoreStatus?
-    // Nil from a detector before version 0.2.
-    /// Limits on what peers can use. Nil from a detector before version 0.2.
+    /// Limits on what peers can use.
     public var limits: [LimitStatus]?
     /// Groups in which a hold delays suspicions; `all` for all nodes.
     public var holds: [String]?
@@ -333,19 +330,19 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var cluster: ClusterStatus?
     /// Why the detector serves no HTTP at its default port; nil if it does, or if HTTP is off.
     public var httpFailure: String?
-    /// Nil from a detector before version 0.2.
+    /// The keys that the detector admits, and what it has refused.
     public var security: SecurityStatus?
-    /// Number of open incidents. Nil from a detector before version 0.3.
+    /// Number of open incidents.
     public var openIncidents: Int?
     /// The receivers of notifications; nil without any.
     public var receivers: [ReceiverStatus]?
-    /// What tells the alerts of this detector from those of others. Nil from a detector before version 0.4.
+    /// What tells the alerts of this detector from those of others.
     public var alertScope: String?
     /// The nodes of each maintenance window; nil without any.
     package var maintenance: [NodeSelection]?
     /// Nil without any.
     package var alertPauses: [AlertPause]?
-    /// What is wrong at present; nil from a detector before version 0.5.
+    /// What is wrong at present.
     public var problems: [Problem]?
     /// Settings that would suit the fleet better, or a reload that is due, as sentences; nil if there are none.
     package var advice: [String]?

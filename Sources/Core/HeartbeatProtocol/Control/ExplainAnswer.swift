@@ -99,7 +99,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
             case silenceSeconds = "silence_seconds"
         }
     }
-    /// When the detector answered; nil from a detector before version 0.2.
+    /// When the detector answered.
     public var at: Timestamp?
     /// The node as it is now.
     public var node: NodesAnswer.Node
@@ -109,7 +109,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var verdicts: [EventMessage]
     /// Seconds since the node's connection closed; nil if it is not known to be closed.
     public var disconnectedSeconds: Double?
-    /// The same as in `node`, as version 0.1 said it.
+    /// The same as in `node`.
     public var pause: NodesAnswer.Pause?
     /// Seconds since when suspicions of this node's group are held back; nil while they are not.
     public var heldSeconds: Double?
@@ -123,7 +123,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var host: HostAnswer?
     /// What the node's prober checks, such as a URL; nil unless the node is probed.
     public var target: String?
-    /// Nil unless the node is probed, by a prober of version 0.8 or later.
+    /// Nil unless the node is probed.
     public var probes: RecentProbes?
     /// Nil unless the node is a job.
     public var job: JobAnswer?

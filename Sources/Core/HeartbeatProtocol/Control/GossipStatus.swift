@@ -10,7 +10,7 @@ public struct GossipStatus: Codable, Hashable, Sendable {
     public var intervalSeconds: Double
     /// Messages of other agents, or parts of them, that it refused, by reason.
     public var refused: [String: Int64]
-    /// Whether it has refused something in the last ten minutes; nil from an agent before version 0.9.
+    /// Whether it has refused something in the last ten minutes.
     package var refusing: Bool?
     /// Why no other agent answers this one; nil while some do, or if it has none to try.
     public var problem: String?

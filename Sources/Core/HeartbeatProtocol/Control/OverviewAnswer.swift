@@ -57,7 +57,6 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     package var at: Timestamp
     /// Of the last event.
     package var epoch: UInt64 = 0, sequence: UInt64 = 0
-    /// Nil from a detector before version 0.3, as is `incidents`.
     package var headline: Headline?
     package var incidents: OpenIncidents?
     /// The receivers of notifications; nil without any.

@@ -55,7 +55,7 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
     package var jobs: Int?
     /// The rule of the job in words, if one job was asked about.
     package var job: String?
-    /// What people would feel. Its period can be much longer than that of the replay. Nil from a detector before version 0.5.
+    /// What people would feel. Its period can be much longer than that of the replay.
     package var effect: TuningEffect?
     /// The same in words.
     package var summary: String?

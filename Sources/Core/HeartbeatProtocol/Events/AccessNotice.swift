@@ -39,7 +39,7 @@ public struct SecurityStatus: Codable, Hashable, Sendable {
     public var insecure = false
     /// How often it refused a `handshake`, `heartbeat`, `unnamed` heartbeat, `subscription`, `request`, `gossip`, or `token` since it started.
     public var refused: [String: Int64] = [:]
-    /// Whether it has refused something in the last ten minutes; nil from a detector before version 0.9.
+    /// Whether it has refused something in the last ten minutes.
     package var refusing: Bool?
     /// What is wrong with its role files. Their earlier lines stay in effect.
     public var problems: [String] = []

@@ -82,13 +82,13 @@ package struct Beacon: Codable, Hashable, Sendable {
     /// Sequence of the last event; 0 if there was none.
     package var sequence: UInt64
     package var levels: [String: AtLevel]
-    /// Whether the detector would hear a node in time. Nil in beacons of version 0.1, as the next two.
+    /// Whether the detector would hear a node in time.
     package var listening: Listening?
     /// When the loop that receives heartbeats and decides last turned.
     package var loopSecondsAgo: Double?
     /// Groups whose suspicions are held during mass silence; `all` for those of all nodes.
     package var holds: [String]?
-    /// Nil before version 0.9, and until the loop has turned once.
+    /// Nil until the loop has turned once.
     package var silentCarriers: [Carrier]?
 
     package init(epoch: UInt64, sequence: UInt64, levels: [String: AtLevel]) {

@@ -135,9 +135,8 @@ struct PauseCommand: ParsableCommand {
                 Console.print("\(node.title.padded(to: 24)) until \(until)\(remark)  \(pause.reason.escapingControls)")
             }
         }
-        // A detector before version 0.3 has no incidents.
-        let incidents = try? client.incidents(of: selection, within: service.timeout ?? .seconds(3))
-        let dropped = (incidents?.dropped ?? []).filter { $0.pausedUntil != nil }
+        let incidents = try client.incidents(of: selection, within: service.timeout ?? .seconds(3))
+        let dropped = (incidents.dropped ?? []).filter { $0.pausedUntil != nil }
         for node in dropped {
             let title = "\(node.group)/\(node.node)".escapingControls.padded(to: 24)
             Console.print(

@@ -189,7 +189,7 @@ struct StatusCommand: AsyncParsableCommand {
         var facts = ProblemFacts()
         // An outage whose other nodes are still down says nothing about the selected ones.
         facts.incidents = report.incidents.filter { selection == NodeSelection() || $0.kind != .domain }
-        facts.others = (report.service.problems ?? ProblemFacts(report.service).problems).filter { problem in
+        facts.others = (report.service.problems ?? []).filter { problem in
             guard let node = problem.node.flatMap({ try? NodeIdentity(writtenAs: $0) }) else {
                 return problem.kind != Problem.Kind.incident.rawValue
             }

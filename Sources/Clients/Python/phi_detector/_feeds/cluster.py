@@ -76,7 +76,7 @@ def _check_membership(client: Client) -> None:
     cluster = as_object(client.request("status").get("cluster"))
     if not cluster:
         raise Refused("no-match", "this detector is in no cluster: use events() for its own verdicts")
-    if problem := cluster.get("problem") or (None if cluster.get("id") else "it has not joined yet, or is older than version 0.5"):
+    if problem := cluster.get("problem") or (None if cluster.get("id") else "it has not joined yet"):
         raise Refused("busy", f"this detector does not have the verdicts of its cluster: {problem}")
 
 

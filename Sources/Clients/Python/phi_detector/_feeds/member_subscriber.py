@@ -110,12 +110,7 @@ class MemberSubscriber:
 
     def _read(self, reply: bytes) -> JSONObject:
         detector = self._detectors[0]
-        try:
-            page = answer_in(reply, detector)
-        except Refused as error:
-            if error.code != "unknown-request":
-                raise
-            raise Refused(error.code, f"the detector at {detector.address} cannot list members: update it to version 0.6 or later") from None
+        page = answer_in(reply, detector)
         if not Membership.can_read(page):
             raise Refused("malformed", f"invalid reply from {detector.address}: it is no list of events")
         return page

@@ -52,7 +52,7 @@ def members(
 
     Raises:
         ValueError: If a name, a label, an endpoint, or a key is invalid.
-        Refused: From the loop, if the detector has no such level, forbids the request, or is older than version 0.6.
+        Refused: From the loop, if the detector has no such level, or forbids the request.
     """
     groups = [group] if isinstance(group, str) else list(group or ())
     if group is not None and not groups:
