@@ -213,7 +213,7 @@ struct ReplayReport: Encodable {
             let sentences = answer.regularity + answer.downtime + answer.outcome
             parts = [Self.table(of: doubts), sentences, advice.lines(from: "heartbeats")]
         } else {
-            let figures = Console.isTerminal ? rows(forScripts: false, repeatsAnswer: false) : rows(forScripts: true)
+            let figures = rows(repeatsAnswer: !Console.isTerminal)
             parts = [
                 answer.doubt, Self.table(of: inputs.flatMap(ReplayedData.rows)),
                 answer.regularity + indented(data.table) + data.omissions,
@@ -228,23 +228,21 @@ struct ReplayReport: Encodable {
         rows.map { "\($0.name.padded(to: 18))\($0.value)" }
     }
 
-    var rows: [(name: String, value: String)] { rows(forScripts: false) }
+    var rows: [(name: String, value: String)] { rows(repeatsAnswer: true) }
 
-    /// - Parameters:
-    ///   - forScripts: Whether to keep the released wording, by which scripts find lines.
-    ///   - repeatsAnswer: Whether to include the figures that the sentences have given.
-    private func rows(forScripts: Bool, repeatsAnswer: Bool = true) -> [(name: String, value: String)] {
+    /// - Parameter repeatsAnswer: Whether to include the figures that the sentences have given.
+    private func rows(repeatsAnswer: Bool) -> [(name: String, value: String)] {
         var rows = (repeatsAnswer ? [("trace", trace)] : []) + inputs.flatMap(\.facts)
-        let policy = forScripts ? policy : policy.map { PolicyName.of($0) }
+        let policy = policy.map { PolicyName.of($0) }
         let settings = [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
         rows.append(jobRule.map { ("job", $0) } ?? ("detector", settings))
         if repeatsAnswer {
             rows += [
                 ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
                 ("interval", seconds(quality.interval)),
-                (forScripts ? "mistakes" : "false suspicions", mistakes(withNoun: forScripts)),
-                (forScripts ? "between mistakes" : "  one every", seconds(quality.mistakeRecurrence)),
-                (forScripts ? "mistakes last" : "  mean length", seconds(quality.mistakeDuration)),
+                ("false suspicions", mistakes),
+                ("  one every", seconds(quality.mistakeRecurrence)),
+                ("  mean length", seconds(quality.mistakeDuration)),
                 ("outages", "\(quality.outages)"),
             ]
         }
@@ -271,8 +269,8 @@ struct ReplayReport: Encodable {
     }
 
     private func seconds(_ value: Double?) -> String { value?.formattedDuration ?? "-" }
-    private func mistakes(withNoun: Bool) -> String {
-        var text = withNoun ? counted(quality.mistakes, "false suspicion") : "\(quality.mistakes)"
+    private var mistakes: String {
+        var text = "\(quality.mistakes)"
         if let rate = quality.mistakesPerHeartbeat, quality.mistakes >= NumberFormatting.minEventsForRate {
             text += ", 1 in \((1 / rate).decimals(0)) heartbeats"
         }

@@ -75,7 +75,7 @@ extension SystemTests {
                 let stated = try bed.phi("replay", "t.txt", "--policy", "price=15000,initially=1/1000hb,after=3.2x")
                 for replay in [plain, stated] { #expect(try await replay.exit() == 0) }
                 let counts = [plain, stated].map {
-                    $0.output.filter { $0.hasPrefix("mistakes ") || $0.hasPrefix("outages ") }
+                    $0.output.filter { $0.hasPrefix("false suspicions ") || $0.hasPrefix("outages ") }
                 }
                 #expect(!counts[0].isEmpty && counts[0] == counts[1])
             }
