@@ -34,7 +34,7 @@ extension CivilZone {
         let file = ZoneDirectory.file(named: name)
         let parsed = ZoneRule(Array(text.utf8)[...])
         guard let parsed, parsed.isWithinDay else {
-            self = try Self.known(as: name)
+            self = try CivilZone(ofSchedule: name)
             return
         }
         if let file, ZoneDirectory.rule(inFile: file.path) == text, let known = ZoneDatabase.zone(named: name) {
@@ -48,12 +48,13 @@ extension CivilZone {
     /// The database has these zones without the summer time that people mean by them.
     private static let ambiguousNames: Set = ["EST", "MST"]
 
-    private static func known(as name: String) throws(InvalidTimeOption) -> CivilZone {
-        do { return try CivilZone(named: name) } catch {
-            guard !ambiguousNames.contains(name.uppercased()), let zone = ZoneDatabase.zone(named: name) else {
+    /// The zone of a schedule, which may also be a zone of the database without a region, such as `CET` or `Japan`.
+    package init(ofSchedule name: String) throws(InvalidTimeOption) {
+        do { self = try CivilZone(named: name) } catch {
+            guard !Self.ambiguousNames.contains(name.uppercased()), let zone = ZoneDatabase.zone(named: name) else {
                 throw error
             }
-            return zone
+            self = zone
         }
     }
 

@@ -39,11 +39,17 @@ import Testing
     }
 
     @Test(arguments: [
-        ("CET", "01:00"), ("JST", "18:00"), ("Japan", "18:00"), ("EST", "08:00"), ("PST", "10:00"), ("GMT", "03:00"),
+        ("CET", "01:00"), ("Japan", "18:00"), ("GMT", "03:00"),
         ("GMT+2", "01:00"), ("UTC+0530", "21:30"), ("Etc/GMT+5", "08:00"),
-    ]) func `takes the names of zones that earlier releases took`(zone: String, start: String) throws {
+    ]) func `takes the zones that a job takes`(zone: String, start: String) throws {
         let next = try window("0 3 * * *", in: zone).nextStart(after: instant("2026-07-01T00:00:00Z"))
         #expect(try next == instant("2026-07-01T\(start):00Z"))
+    }
+
+    @Test(arguments: ["BST", "IST", "CST", "PST", "JST", "EST", "MST"])
+    func `refuses an abbreviation that may mean another zone`(zone: String) {
+        let found = problems("maintenance: [{group: db, cron: '0 3 * * *', for: 1h, timezone: \(zone)}]")
+        #expect(found.count == 1 && found[0].contains("unknown time zone \"\(zone)\": write, for example, Europe/"))
     }
 
     @Test func `ends after its duration, and has begun for a detector that starts inside it`() throws {
