@@ -22,7 +22,7 @@ package struct GossipAgent: Sendable {
         package var retention: Int64 = 86_400_000_000_000  // ns
         /// Addresses of agents to join through.
         package var seeds: [String] = []
-        /// False for an agent that speaks only version 1 of the protocol, as those of Phi 0.2.0 do.
+        /// A plan turns this off, to simulate with few agents a fleet that is too large for digests.
         package var readsDigests = true
         package init() {}
 

@@ -13,12 +13,6 @@ struct GossipLife {
         /// Agents may list it or not.
         case open
     }
-    /// Counts digests for agents that cannot read them.
-    private final class Wire {
-        var isOld: [Bool]
-        var unreadable = 0
-        init(isOld: [Bool]) { self.isOld = isOld }
-    }
     private static let second: Int64 = 1_000_000_000
 
     /// The promises that were broken.
@@ -27,7 +21,6 @@ struct GossipLife {
     private var random: SplitMix64
     private var fates: [Fate]
     private let keepsState: [Bool]
-    private let wire: Wire
     /// Agents that may be suspected in the present step, although they are up at its end.
     private var excused: Set<Int> = []
     private var wasSplit = false
@@ -43,11 +36,10 @@ struct GossipLife {
         network.clockError = Bool.random(using: &random) ? 10_000_000 : 3 * Self.second
         cluster = try GossipCluster(
             of: size, .init(), detectors: size, watching: watching, network: network, seed: seed)
-        let (withState, old) = (Int.random(in: 0...2, using: &random), Int.random(in: 0...1, using: &random))
+        let withState = Int.random(in: 0...2, using: &random)
         keepsState = (0..<size).map { _ in Int.random(in: 0..<2, using: &random) < withState }
-        let wire = Wire(isOld: (0..<size).map { _ in Int.random(in: 0..<2, using: &random) < old })
-        cluster.onMessage = { if $0.digest != nil, wire.isOld[$1] { wire.unreadable += 1 } }
-        (self.random, self.wire, fates) = (random, wire, Array(repeating: .unborn, count: size))
+        self.random = random
+        fates = Array(repeating: .unborn, count: size)
     }
 
     mutating func run(steps: Int) {
@@ -88,7 +80,6 @@ struct GossipLife {
             for (index, number) in up.prefix(6).enumerated() {
                 stop(number, cleanly: true)
                 wait(3)
-                wire.isOld[number] = false
                 start(number, seeds: [up[(index + 1) % up.count]])
                 wait(4)
             }
@@ -143,7 +134,7 @@ struct GossipLife {
 
     private mutating func start(_ number: Int, seeds: [Int]) {
         var start = GossipCluster.Start(seeds: seeds)
-        (start.keepsState, start.readsDigests) = (keepsState[number], !wire.isOld[number])
+        start.keepsState = keepsState[number]
         if fates[number] == .dead || fates[number] == .open { excused.insert(number) }
         // A goodbye that no running agent knows cannot be told from a death.
         for other in fates.indices where fates[other] == .left && !isRemembered(other) { fates[other] = .open }
@@ -191,7 +182,6 @@ struct GossipLife {
         for number in fates.indices where fates[number] != .up && cluster.isRunning(number) {
             faults.append("\(number) does not end")
         }
-        if wire.unreadable > 0 { faults.append("an old agent got a digest") }
     }
 
     private func isRemembered(_ other: Int) -> Bool {

@@ -45,16 +45,11 @@ package struct GossipCluster {
     /// Called for each newer counter that an agent learns.
     package var onArrival: ((_ agent: Int, GossipEffects.Arrival, _ at: Int64) -> Void)?
 
-    /// Called for each message that is sent.
-    package var onMessage: ((GossipMessage, _ receiver: Int) -> Void)?
-
     /// How an agent starts.
     package struct Start {
         package var seeds: [Int]
         /// Whether it has a state folder, and continues from what it last saved there.
         package var keepsState = false
-        /// False for an agent that speaks only version 1 of the protocol.
-        package var readsDigests = true
 
         package init(seeds: [Int]) { self.seeds = seeds }
     }
@@ -94,7 +89,6 @@ package struct GossipCluster {
     private mutating func agent(_ number: Int, _ start: Start) -> GossipAgent {
         var configuration = configuration
         configuration.seeds = start.seeds.map { peers[$0].address }
-        configuration.readsDigests = configuration.readsDigests && start.readsDigests
         let error = Int64.random(in: -network.clockError...network.clockError, using: &random)
         return GossipAgent(
             configuration, as: peers[number], directory: directory, civilTime: Self.epoch + now + error,
@@ -228,7 +222,6 @@ package struct GossipCluster {
     private mutating func apply(from number: Int) {
         for envelope in effects.messages {
             guard let receiver = receiver(at: envelope.to, of: number) else { continue }
-            onMessage?(envelope.message, receiver)
             bytes += envelope.message.size
             messages += 1
             guard states[receiver].side == states[number].side, let time = network.travelTime(using: &random) else {
