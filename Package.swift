@@ -21,6 +21,7 @@ let base: [Target] = [
     .cLibrary("PhiCZlib", package: "zlib1g-dev"),
     .cLibrary("PhiCCurl", package: "libcurl4-openssl-dev"),
     .cLibrary("PhiCAres", package: "libc-ares-dev"),
+    .cLibrary("PhiCIdn", package: "libidn2-dev"),
     .cLibrary("PhiCLinux"),
     .cLibrary("PhiCPrefetch"),
     .cLibrary("PhiCMath"),
@@ -57,7 +58,7 @@ let core: [Target] = [
         .core, "PhiIncidents",
         ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiTuning", .heap, .ordered],
         settings: .computing),
-    .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiDurableFiles", "PhiHeartbeatFormat"]),
+    .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiCIdn", "PhiDurableFiles", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
     .target(
         name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiHeartbeatProtocol", "PhiPlatformFoundation"],

@@ -177,7 +177,7 @@ extension HTTPLocation {
             let written = part(CURLUPART_HOST), let scheme = part(CURLUPART_SCHEME)
         else { return }
         let host = Punycode.host(written) ?? written
-        if host != written.lowercased() { curl_url_set(parts, CURLUPART_HOST, host, 0) }
+        guard host == written || curl_url_set(parts, CURLUPART_HOST, host, 0) == CURLUE_OK else { return }
         guard let text = part(CURLUPART_URL) else { return }
         let port = part(CURLUPART_PORT, flags: CURLU_DEFAULT_PORT).flatMap { UInt16($0) }
         self = .url(URL(text, scheme: scheme, host: host.filter { $0 != "[" && $0 != "]" }, port: port))
