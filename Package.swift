@@ -34,7 +34,7 @@ let base: [Target] = [
     .target(name: "PhiCReplacements", path: "Sources/Base/Platform/CReplacements"),
     .module(.base, "PhiPlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "PhiCivilTime", ["PhiBasics", "PhiPlatform"], settings: .computing),
-    .module(.base, "PhiZeroMQ", ["PhiCRandomFill", "PhiCZeroMQ", "PhiPlatform"]),
+    .module(.base, "PhiZeroMQ", ["PhiBasics", "PhiCRandomFill", "PhiCZeroMQ", "PhiPlatform"]),
     .module(.base, "PhiEventLoop", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
     .module(.base, "PhiInvitations", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
     .module(.base, "PhiCurl", ["PhiBasics", "PhiCCurl", "PhiEventLoop", "PhiPlatform"]),

@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiCZeroMQ
 import PhiPlatform
 
@@ -62,7 +63,7 @@ public struct CurveSecretKey: Hashable, Sendable, CustomReflectable {
             throw InvalidKey("this is a public key: use the file that ends with .key").inFile(path)
         }
         guard file.status.isPrivate else {
-            throw InvalidKey("other users have access to it: run 'chmod 600 \(printable(path))'").inFile(path)
+            throw InvalidKey("other users have access to it: run 'chmod 600 \(path.escapingControls)'").inFile(path)
         }
         try self.init(bytes: file.bytes)
     }
@@ -103,7 +104,7 @@ public struct InvalidKey: Error, Hashable, Sendable, CustomStringConvertible {
         guard (try? Z85.decode(path)) == nil || path.hasSuffix(".key") || path.hasSuffix(".pub") else {
             return InvalidKey("cannot use the key file, whose name looks like a key itself: \(description)")
         }
-        return InvalidKey("cannot use the key file \(printable(path)): \(description)")
+        return InvalidKey("cannot use the key file \(path.escapingControls): \(description)")
     }
 }
 
@@ -129,7 +130,7 @@ private struct KeyFile {
                 throw InvalidKey("it is a directory or a device: name a file that 'phi keygen NAME' wrote")
             }
             guard let text = readText(of: path, size: 4096) else {
-                throw InvalidKey("\(lastErrorText): \(adviceOnReading(secretIn: printable(path)))")
+                throw InvalidKey("\(lastErrorText): \(adviceOnReading(secretIn: path.escapingControls))")
             }
             let words = text.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
                 .flatMap { $0.split(whereSeparator: \.isWhitespace) }

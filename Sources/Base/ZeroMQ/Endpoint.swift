@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// Where a socket binds or connects, and how its connections are secured.
 ///
 /// A string literal is an endpoint without keys, which must be on this machine.
@@ -75,7 +77,7 @@ extension Endpoint {
 
     /// What a command says if the endpoint `isRemote`, and its user gave neither keys nor `--insecure`.
     package var missingKeysSentence: String {
-        "\(printable(address)) reaches other machines, so it needs keys: add --key (see 'phi keygen --help'), or --insecure if the network is trusted"
+        "\(address.escapingControls) reaches other machines, so it needs keys: add --key (see 'phi keygen --help'), or --insecure if the network is trusted"
     }
 }
 

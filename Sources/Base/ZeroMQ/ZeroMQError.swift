@@ -1,3 +1,4 @@
+import PhiBasics
 import PhiCZeroMQ
 import PhiPlatform
 
@@ -39,7 +40,7 @@ public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// One sentence without a full stop: the operation, its object, the reason, and what is valid.
     public var description: String {
-        let tried = subject.map { "\(operation.rawValue) \(printable($0))" } ?? operation.rawValue
+        let tried = subject.map { "\(operation.rawValue) \($0.escapingControls)" } ?? operation.rawValue
         return "cannot \(tried): \(advice.map { "\(reason); \($0)" } ?? reason)"
     }
 
@@ -82,11 +83,4 @@ private let zmqIncompatible = Int32(ENOCOMPATPROTO)
         let code = zmq_errno()
         if code != EINTR { return -code }
     }
-}
-
-/// Escapes control characters: an endpoint may come from anywhere, and the sentence goes to a terminal.
-func printable(_ text: String) -> String {
-    text.unicodeScalars.map { scalar in
-        scalar.properties.generalCategory == .control ? scalar.escaped(asASCII: true) : String(scalar)
-    }.joined()
 }

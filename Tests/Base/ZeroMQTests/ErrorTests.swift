@@ -47,7 +47,7 @@ import Testing
         ("tcp://127.0.0.1:-1", "cannot bind tcp://127.0.0.1:-1: \(notAnEndpoint)"),
         ("tcp://*:", "cannot bind tcp://*:: \(notAnEndpoint)"),
         ("127.0.0.1:7710", "cannot bind 127.0.0.1:7710: \(notAnEndpoint)"),
-        ("tcp://127.0.0.1:7710\0.example.org", "cannot bind tcp://127.0.0.1:7710\\0.example.org: \(notAnEndpoint)"),
+        ("tcp://127.0.0.1:7710\0.example.org", "cannot bind tcp://127.0.0.1:7710\\u{0}.example.org: \(notAnEndpoint)"),
         ("carrier://pigeon", "cannot bind carrier://pigeon: unknown transport; use tcp://, ipc://, or inproc://"),
         ("tcp://192.0.2.1:7710", "cannot bind tcp://192.0.2.1:7710: no such interface or address on this machine"),
         ("tcp://nowhere0:7710", "cannot bind tcp://nowhere0:7710: no such interface or address on this machine"),
