@@ -15,16 +15,12 @@ import Testing
     }
 
     @Test(arguments: [
-        ("weekly", "'0 0 * * 1'"), ("Mon..Fri *-*-* 03:00:00", "'0 3 * * mon-fri'"), ("*-*-01 04:30", "'30 4 1 * *'"),
-        ("@every 1h", "'every' to 1h"),
-        ("0 15 10 * * ?", "'15 10 * * *'"), ("cron(0 3 * * ? *)", "'0 3 * * *'"),
-        ("0 3 * * sat-sun", "'0 3 * * sat-7'"),
-        ("CRON_TZ=Asia/Tokyo 0 3 * * *", "'tz' to Asia/Tokyo"), ("0 3 L * *", "no equivalent"),
-        ("0 0 3 ? * 2", "write minute"), ("", "write minute"),
+        "weekly", "Mon..Fri *-*-* 03:00:00", "*-*-01 04:30", "@every 1h", "0 15 10 * * ?", "cron(0 3 * * ? *)",
+        "0 3 * * sat-sun", "CRON_TZ=Asia/Tokyo 0 3 * * *", "0 3 L * *", "0 0 3 ? * 2", "",
     ])
-    func `is otherwise refused with its equivalent`(text: String, advice: String) {
+    func `is otherwise refused with the form to write`(text: String) {
         let error = #expect(throws: InvalidSchedule.self) { try CronSchedule(parsing: text) }
-        #expect(error?.description.contains(advice) == true)
+        #expect(error?.description.contains("write minute, hour, day, month, and weekday") == true)
     }
 }
 

@@ -295,7 +295,7 @@ def mistakes(run):
         assert done.returncode == 3 and option.partition("=")[2] in done.stderr, done
         assert site.wait(name, failure="exit status 3")["run"]["due"]
     done = beat_once(site, run, "dialect", "--cron=daily", "--", "echo", "ran")
-    assert (done.returncode, done.stdout) == (64, "ran\n") and "0 0 * * *" in done.stderr, done
+    assert (done.returncode, done.stdout) == (64, "ran\n") and "write minute, hour" in done.stderr, done
     done = python_job(site, "python", "schedule='0 22-2 * * *', tz='Berlin', grace='soon'", "with job: raise OSError")
     assert all(word in done.stderr for word in ("22-2", "Berlin", "soon")), done
     site.wait("python", cause="failure-reported")
