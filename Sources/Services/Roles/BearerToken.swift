@@ -1,3 +1,4 @@
+import PhiAccrual
 import PhiCSodium
 import PhiZeroMQ
 
@@ -9,12 +10,12 @@ package struct BearerToken: Sendable {
 
     package init(_ text: String) { self.text = text }
     /// A new token with 256 random bits.
-    package init() { text = Self.prefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) }
+    package init() { text = Self.prefix + (0..<32).map { _ in UInt8.random(in: .min ... .max) }.hexadecimal }
 
     /// The first word of its line in the file of tokens.
     package var writtenHash: String { Self.written(hash: hash) }
 
-    static func written(hash: [UInt8]) -> String { hashPrefix + hexadecimal(hash) }
+    static func written(hash: [UInt8]) -> String { hashPrefix + hash.hexadecimal }
 
     static func hash(writtenAs word: String) -> [UInt8]? {
         let digits = word.dropFirst(hashPrefix.count).compactMap(\.hexDigitValue)
@@ -39,14 +40,10 @@ extension CurvePublicKey {
     package var fingerprint: String { PhiRoles.fingerprint(of: bytes) }
 }
 
-package func fingerprint(of credential: [UInt8]) -> String { hexadecimal(sha256(credential).prefix(8)) }
+package func fingerprint(of credential: [UInt8]) -> String { sha256(credential).prefix(8).hexadecimal }
 
 private func sha256(_ bytes: [UInt8]) -> [UInt8] {
     var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
     crypto_hash_sha256(&hash, bytes, UInt64(bytes.count))
     return hash
-}
-
-private func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
-    bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
 }

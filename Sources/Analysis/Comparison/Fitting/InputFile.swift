@@ -1,3 +1,4 @@
+import PhiAccrual
 import PhiCSodium
 import PhiPlatform
 
@@ -45,8 +46,7 @@ package struct InputFile: ~Copyable {
         }
         var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
         crypto_hash_sha256_final(&state, &hash)
-        let digits = Array("0123456789abcdef")
-        return String(hash.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })
+        return hash.hexadecimal
     }
 
     /// - Returns: The number of bytes of `piece` that were filled; 0 at the end of the file.
