@@ -33,13 +33,7 @@ package struct Origin: Hashable, Sendable {
 
     var linkToHistory: String? { page.map { $0 + "#history" } }
 
-    private static func encoded(_ text: String) -> String {
-        text.utf8.map { byte in
-            let isPlain = byte.isLetterOrDigit || "-._/".utf8.contains(byte)
-            return isPlain
-                ? String(Unicode.Scalar(byte)) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-        }.joined()
-    }
+    private static func encoded(_ text: String) -> String { text.percentEncoded(keeping: "-._/") }
 }
 
 extension UInt8 {

@@ -23,24 +23,9 @@ enum Quotation {
         let url = receiver.target
         let words = url.utf8.split { !$0.isLetterOrDigit && $0 < 0x80 && !"-_".utf8.contains($0) }
         let values = url.utf8.split(whereSeparator: "/?&=:@".utf8.contains).map(Array.init)
-        let parts = words.map(Array.init) + values + values.map(percentDecoded)
+        let parts = words.map(Array.init) + values + values.map { PercentDecoded($0).bytes }
         let wholes = [Array((URLParts(url)?.path ?? "").utf8), receiver.secret ?? []]
         return wholes.filter { $0.count > 1 } + parts.filter { $0.count >= minSecretLength }
-    }
-
-    private static func percentDecoded(_ bytes: [UInt8]) -> [UInt8] {
-        var rest = bytes[...]
-        var decoded: [UInt8] = []
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "%"), let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
-            {
-                decoded.append(value)
-                rest = rest.dropFirst(2)
-            } else {
-                decoded.append(byte)
-            }
-        }
-        return decoded
     }
 
     /// Of a page in HTML, the title says enough.

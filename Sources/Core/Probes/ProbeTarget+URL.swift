@@ -100,13 +100,8 @@ extension HTTPCheck {
 
     /// Without the credentials. As in kubelet, the path is percent-encoded where it is not yet.
     package func url(at host: String) -> String {
-        let encoded = path.utf8.map { byte in
-            let isAllowed = (0x21...0x7E).contains(byte) && !"\"<>\\^`{|}".utf8.contains(byte)
-            return isAllowed
-                ? String(UnicodeScalar(byte)) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-        }
-        return "\(isSecure ? "https" : "http")://\(host.inURL):\(port)\(path.hasPrefix("/") ? "" : "/")"
-            + encoded.joined()
+        "\(isSecure ? "https" : "http")://\(host.inURL):\(port)\(path.hasPrefix("/") ? "" : "/")"
+            + path.percentEncoded(keeping: "!#$%&'()*+,-./:;=?@[]_~")
     }
 }
 
@@ -135,19 +130,7 @@ extension String {
 
 extension Substring {
     /// A '%' without two hexadecimal digits stands for itself.
-    var percentDecoded: String {
-        var (bytes, rest) = ([UInt8](), Array(utf8)[...])
-        while let byte = rest.popFirst() {
-            let digits = rest.prefix(2).compactMap { Character(UnicodeScalar($0)).hexDigitValue }
-            if byte == UInt8(ascii: "%"), digits.count == 2 {
-                bytes.append(UInt8(digits[0] << 4 | digits[1]))
-                rest = rest.dropFirst(2)
-            } else {
-                bytes.append(byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
-    }
+    var percentDecoded: String { String(decoding: PercentDecoded(Array(utf8)).bytes, as: UTF8.self) }
 }
 
 /// A text names nothing that can be probed.

@@ -25,34 +25,20 @@ struct Parameters {
         }
     }
 
-    /// Foundation's decoder drops U+FEFF at the beginning, where a name may have it.
+    /// Nil unless the text stands for UTF-8, and each % has two hexadecimal digits.
     /// - Parameter plus: What a plus stands for: a space in a query, and itself in a path.
     static func decoded(_ text: Substring, plus: Unicode.Scalar) -> String? {
-        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: plus) : $0 }.split(
-            separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
-        var bytes = Array(parts[0])
-        for part in parts.dropFirst() {
-            guard part.count >= 2, let byte = UInt8(String(decoding: part.prefix(2), as: UTF8.self), radix: 16) else {
-                return nil
-            }
-            bytes += [byte] + part.dropFirst(2)
-        }
-        return String(validating: bytes, as: UTF8.self)
+        let decoded = percentDecoded(text, plus: plus)
+        return decoded.hasStrayPercent ? nil : String(validating: decoded.bytes, as: UTF8.self)
+    }
+
+    private static func percentDecoded(_ text: Substring, plus: Unicode.Scalar) -> PercentDecoded {
+        PercentDecoded(text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: plus) : $0 })
     }
 
     /// Decodes text that must never be refused. A % without two hexadecimal digits stays as it is.
     static func decodedFreely(_ text: Substring) -> String {
-        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }.split(
-            separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
-        var bytes = Array(parts[0])
-        for part in parts.dropFirst() {
-            let digits = String(decoding: part.prefix(2), as: UTF8.self)
-            if part.count >= 2, digits.allSatisfy(\.isHexDigit), let byte = UInt8(digits, radix: 16) {
-                bytes += [byte] + part.dropFirst(2)
-            } else {
-                bytes += [UInt8(ascii: "%")] + part
-            }
-        }
+        let bytes = percentDecoded(text, plus: " ").bytes
         // Old programs send Latin-1, whose bytes are the first 256 characters of Unicode.
         return String(validating: bytes, as: UTF8.self) ?? String(bytes.map { Character(Unicode.Scalar($0)) })
     }

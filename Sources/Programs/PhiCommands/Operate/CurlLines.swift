@@ -40,11 +40,6 @@ struct CurlLines {
 
     /// Percent-encoding also leaves nothing that a shell would expand between double quotes.
     private static func escaped(_ text: String, keeping others: String) -> String {
-        text.utf8.map { byte in
-            let character = Character(Unicode.Scalar(byte))
-            let isKept =
-                character.isASCII && (character.isLetter || character.isNumber || "-._~\(others)".contains(character))
-            return isKept ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-        }.joined()
+        text.percentEncoded(keeping: "-._~" + others)
     }
 }
