@@ -15,12 +15,8 @@ struct RecordingFolder {
 
     init(path: String) throws(RecordingError) {
         self.path = path
-        guard let folder = opendir(path) else { throw .current("cannot read the directory", path) }
-        defer { closedir(folder) }
-        while let entry = readdir(folder) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
-                String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
-            }
+        guard let names = names(inFolder: path) else { throw .current("cannot read the directory", path) }
+        for name in names {
             guard let number = Self.number(ofFile: name) else { continue }
             var status = stat()
             guard stat("\(path)/\(name)", &status) == 0, status.st_mode & S_IFMT == S_IFREG else { continue }

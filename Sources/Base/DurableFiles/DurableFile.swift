@@ -66,7 +66,7 @@ package func makeDirectory(_ path: String) -> Bool {
 }
 
 /// Nil if the path has only one part.
-func parentDirectory(of path: String) -> String? {
+private func parentDirectory(of path: String) -> String? {
     let slash = UInt8(ascii: "/")
     let parent = path.utf8.reversed().drop { $0 == slash }.drop { $0 != slash }.reversed()
     return parent.isEmpty ? nil : String(decoding: parent, as: UTF8.self)

@@ -37,29 +37,17 @@ struct TextFile: Sendable {
         guard file >= 0 else { return false }
         defer { close(file) }
         let spaces = repeatElement(UInt8(ascii: " "), count: max(0, status.size - contents.count))
-        return writeAll(contents + spaces, to: file) == nil && (fsync(file) == 0 || errno == EINVAL)
+        return writeAll(contents + spaces, to: file) == nil && flushToDisk(file)
     }
 
     private func replace(with contents: [UInt8]) throws(FileError) {
         let new = path + ".new"
-        func failure(_ code: Int32) -> FileError {
-            unlink(new)  // a part of it would keep the last space of a full disk
-            return FileError(cannotWrite: new, code: code)
-        }
         let file = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
-        guard file >= 0 else { throw failure(errno) }
+        guard file >= 0 else {
+            defer { unlink(new) }  // the next attempt may then be able to create it
+            throw FileError(cannotWrite: new)
+        }
         defer { close(file) }
-        if let code = writeAll(contents, to: file) { throw failure(code) }
-        guard fsync(file) == 0 || errno == EINVAL else { throw failure(errno) }
-        guard rename(new, path) == 0 else { throw FileError(lastErrorText) }
-        try syncDirectory()
-    }
-
-    /// Without this, a loss of power can undo the renaming. Not every directory can be read, or synchronised.
-    private func syncDirectory() throws(FileError) {
-        let directory = open(parentDirectory(of: path) ?? ".", O_RDONLY | O_CLOEXEC)
-        guard directory >= 0 else { return }
-        defer { close(directory) }
-        guard fsync(directory) == 0 || errno == EINVAL else { throw FileError(lastErrorText) }
+        guard writeAndRename(contents, descriptor: file, from: new, to: path) else { throw FileError(cannotWrite: new) }
     }
 }

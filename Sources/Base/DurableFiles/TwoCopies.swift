@@ -46,7 +46,7 @@ final class TwoCopies: Sendable {
             let file = openCopy(number, O_WRONLY | O_CREAT)
             defer { if file >= 0 { close(file) } }
             guard file >= 0, writeAll(fingerprint(bytes: body).utf8 + body, to: file) == nil,
-                fsync(file) == 0 || errno == EINVAL
+                flushToDisk(file)
             else { throw FileError(cannotWrite: name(number)) }
             next = number &+ 1
             let room = Self.room(for: contents.count)

@@ -105,14 +105,11 @@ package func replaceFile(at path: String, with text: String, permissions: UInt16
     defer { close(file) }
     var former = stat()
     if permissions & 0o077 != 0, stat(path, &former) == 0 { fchown(file, former.st_uid, former.st_gid) }
-    guard writeAll(Array(text.utf8), to: file) == nil, fchmod(file, mode_t(permissions)) == 0, fsync(file) == 0,
-        rename(name, path) == 0
+    let new = String(decoding: name.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
+    guard fchmod(file, mode_t(permissions)) == 0,
+        writeAndRename(Array(text.utf8), descriptor: file, from: new, to: path)
     else {
-        defer { unlink(name) }
+        defer { unlink(new) }
         throw InvalidInvitation("cannot write \(path): \(lastErrorText)")
     }
-    let folder = open(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".", O_RDONLY | O_CLOEXEC)
-    guard folder >= 0 else { return }
-    fsync(folder)
-    close(folder)
 }

@@ -32,9 +32,6 @@ struct OriginFile {
         let file = open(new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { return false }
         defer { close(file) }
-        let isWritten = writeAll(Array(contents(file).utf8), to: file) == nil && (fsync(file) == 0 || errno == EINVAL)
-        if isWritten, rename(new, path) == 0 { return true }
-        unlink(new)
-        return false
+        return writeAndRename(Array(contents(file).utf8), descriptor: file, from: new, to: path)
     }
 }

@@ -1,4 +1,5 @@
 import PhiPlatform
+import PhiPlatformFoundation
 
 extension StateStore {
     /// A larger store would take too much memory, so it is copied without its history.
@@ -18,7 +19,7 @@ extension StateStore {
         guard size > 0, mkdtemp(&template) != nil else { return nil }
         let copy = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
         // The open files stay readable.
-        defer { removeFolder(copy) }
+        defer { try? FileManager.default.removeItem(atPath: copy) }
         func copyFiles(_ names: [String]) -> Bool {
             names.allSatisfy { copyFile("\(path)/\($0)", to: "\(copy)/\($0)") }
         }
@@ -27,7 +28,7 @@ extension StateStore {
         {
             return opened
         }
-        removeFolder(copy)
+        try? FileManager.default.removeItem(atPath: copy)
         guard mkdir(copy, 0o700) == 0, copyFiles(names.filter { $0 == "phi.sqlite-events" }),
             (try? Salvage.copy("\(path)/phi.sqlite", to: "\(copy)/phi.sqlite", omitting: ["history"], isExclusive: true))
                 != nil
@@ -46,14 +47,4 @@ private func copyFile(_ path: String, to newPath: String) -> Bool {
         guard count > 0 else { return count == 0 }
         guard writeAll(Array(buffer[..<count]), to: target) == nil else { return false }
     }
-}
-
-private func removeFolder(_ path: String) {
-    guard let folder = opendir(path) else { return }
-    while let entry = readdir(folder) {
-        let name = UnsafeRawPointer(entry) + (MemoryLayout<dirent>.offset(of: \.d_name) ?? 0)
-        unlinkat(dirfd(folder), name.assumingMemoryBound(to: CChar.self), 0)
-    }
-    closedir(folder)
-    rmdir(path)
 }

@@ -38,6 +38,42 @@ package func writeAll(_ bytes: [UInt8], to descriptor: Int32) -> Int32? {
     return nil
 }
 
+/// Fills a new file, and renames it. A crash or a power cut leaves at `path` either the old file or the whole new one.
+///
+/// - Parameters:
+///   - descriptor: The new file, which is empty. The caller chooses its owner and permissions, and closes it.
+///   - new: Its path, in the same directory as `path`.
+/// - Returns: True when the file is on the disk, or false with `errno`. In both cases, nothing is left at `new`.
+package func writeAndRename(_ bytes: [UInt8], descriptor: Int32, from new: String, to path: String) -> Bool {
+    guard writeAll(bytes, to: descriptor) == nil, flushToDisk(descriptor), rename(new, path) == 0 else {
+        let code = errno
+        unlink(new)  // a part of it would keep the last space of a full disk
+        errno = code
+        return false
+    }
+    // Without this, a power cut can undo the renaming. Not every directory can be read.
+    let slash = path.utf8.lastIndex(of: UInt8(ascii: "/"))
+    let folder = open(slash.map { String(decoding: path.utf8[...$0], as: UTF8.self) } ?? ".", O_RDONLY | O_CLOEXEC)
+    guard folder >= 0 else { return true }
+    defer { close(folder) }
+    return flushToDisk(folder)
+}
+
+/// `fsync(2)`. A file system that does not offer it is no failure.
+package func flushToDisk(_ descriptor: Int32) -> Bool { fsync(descriptor) == 0 || errno == EINVAL }
+
+/// The names in a directory, including `.` and `..`, in no order. Nil with `errno` if it cannot be read.
+package func names(inFolder path: String) -> [String]? {
+    guard let folder = opendir(path) else { return nil }
+    defer { closedir(folder) }
+    var names: [String] = []
+    while let entry = readdir(folder) {
+        guard let name = entry.pointer(to: \.d_name) else { continue }
+        names.append(String(cString: UnsafeRawPointer(name).assumingMemoryBound(to: CChar.self)))
+    }
+    return names
+}
+
 /// What the system knows about a file. It differs after every change of the file.
 package struct FileStatus: Hashable, Sendable {
     package let permissions: UInt16

@@ -42,15 +42,8 @@ package enum ZoneDirectory {
     }
 
     private static func entry(like name: Substring, in path: String) -> String? {
-        guard !name.hasPrefix("."), let directory = opendir(path) else { return nil }
-        defer { closedir(directory) }
+        guard !name.hasPrefix(".") else { return nil }
         let wanted = name.lowercased()
-        while let entry = readdir(directory) {
-            let found = entry.pointer(to: \.d_name).map {
-                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
-            }
-            if found?.lowercased() == wanted { return found }
-        }
-        return nil
+        return names(inFolder: path)?.first { $0.lowercased() == wanted }
     }
 }
