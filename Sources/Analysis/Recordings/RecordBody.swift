@@ -78,10 +78,6 @@ extension BinaryWriter {
             begin(.rules, now)
             write(rules)
         case .noExpectation(let key, let now): begin(.noExpectation, now, key)
-        case .formerRules(let recovery, let hold):
-            write(RecordKind.formerRules.rawValue)
-            write(recovery)
-            write(hold) { $0.write($1) }
         }
     }
 
@@ -131,10 +127,6 @@ extension DetectorInput {
         case .forgetting:
             let now = try reader.instant()
             self = .forgetting(try reader.state(), at: now)
-        case .disconnection:
-            // Earlier formats say too little about a closing to decide on it.
-            let now = try reader.instant()
-            self = .closing(ClosedConnection(nodes: [try reader.state()], isReliable: false), at: now)
         case .closing:
             let now = try reader.instant()
             self = .closing(try ClosedConnection(recordedIn: &reader), at: now)
@@ -157,12 +149,6 @@ extension DetectorInput {
         case .ping:
             let now = try reader.instant()
             self = .ping(try reader.state(), at: now)
-        case .pingDetails, .runStart:
-            // `FormerPings` joins the details with the report in the next record.
-            let now = try reader.instant()
-            let key: NodeKey = try reader.state()
-            let details: PingDetails = try reader.state()
-            self = .ping(JobPing(.started, of: key, details), at: now)
         case .sharedJob:
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
@@ -180,11 +166,8 @@ extension DetectorInput {
         case .noExpectation:
             let now = try reader.instant()
             self = .noExpectation(try reader.state(), at: now)
-        case .formerRules:
-            let recovery: RecoveryRule = try reader.state()
-            self = .formerRules(recovery, try reader.optional { reader throws(CorruptData) in try reader.state() })
         }
-        guard reader.isAtEnd else { throw CorruptData("it has more bytes than a record of its kind can have") }
+        try reader.requireEndOfRecord()
     }
 }
 
@@ -295,6 +278,10 @@ extension QueuedHeartbeats {
 }
 
 extension BinaryReader {
+    func requireEndOfRecord() throws(CorruptData) {
+        guard isAtEnd else { throw CorruptData("it has more bytes than a record of its kind can have") }
+    }
+
     fileprivate mutating func remainingHeartbeats() throws(CorruptData) -> [Heartbeat] {
         var heartbeats: [Heartbeat] = []
         while !isAtEnd { heartbeats.append(try Heartbeat(recordedIn: &self)) }

@@ -5,7 +5,8 @@ import PhiPlatform
 final class RecordFile {
     /// One record: its kind and the rest of its body.
     struct Record {
-        var kind: RecordKind
+        /// The number of a `RecordKind` or of a `FormerRecordKind`.
+        var kind: UInt8
         var body: ArraySlice<UInt8>
     }
     /// The point after which no record can be read.
@@ -104,8 +105,9 @@ final class RecordFile {
         let (start, end) = (at, at + 4 + count)
         let check = buffer.withUnsafeBytes { RecordingFormat.check(UnsafeRawBufferPointer(rebasing: $0[start..<end])) }
         guard check == integer(at: end) else { throw Discontinuity(reason: "a record has a wrong checksum") }
-        guard let kind = RecordKind(rawValue: buffer[start + 4]) else {
-            throw Discontinuity(reason: "a record has the unknown kind \(buffer[start + 4])")
+        let kind = buffer[start + 4]
+        guard RecordKind(rawValue: kind) != nil || FormerRecordKind(rawValue: kind) != nil else {
+            throw Discontinuity(reason: "a record has the unknown kind \(kind)")
         }
         at = end + 4
         return Record(kind: kind, body: buffer[(start + 5)..<end])

@@ -18,18 +18,6 @@ enum RecordingFormat {
     static let version: UInt32 = 16
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
-    /// The first format whose closed connections can be evidence.
-    static let closings: UInt32 = 5
-    /// The layout of the rules in the records of a format.
-    static func layout(of version: UInt32) -> UInt32 {
-        switch version {
-        case ..<6: StateLayout.lives
-        case 6...7: StateLayout.jobs
-        case 8...9: StateLayout.silences
-        case 10...11: StateLayout.runs
-        default: StateLayout.current
-        }
-    }
     /// The first bytes of a file, before its first record.
     static let prefix = prefix(of: version)
     static func prefix(of version: UInt32) -> [UInt8] {
@@ -49,7 +37,7 @@ enum RecordingFormat {
     }
 }
 
-/// The kind of a record: the first byte of its body.
+/// The kind of a record: the first byte of its body. `FormerRecordKind` has the numbers that are missing here.
 enum RecordKind: UInt8, CaseIterable {
     case header = 0
     case checkpoint = 1
@@ -65,11 +53,7 @@ enum RecordKind: UInt8, CaseIterable {
     case pause = 23
     case resumption = 24
     case forgetting = 25
-    /// Only in formats before 5.
-    case disconnection = 26
     case noExpectation = 27
-    /// Only in formats before 5.
-    case formerRules = 28
     case backlog = 29
     case closing = 30
     case rules = 31
@@ -78,10 +62,6 @@ enum RecordKind: UInt8, CaseIterable {
     case peerAnswer = 34
     case refusal = 35
     case commonCause = 36
-    /// Only in formats before 13.
-    case pingDetails = 37
-    /// Only in formats before 13.
-    case runStart = 38
     case wallOffset = 39
     case sharedJob = 40
     case absence = 41

@@ -41,22 +41,25 @@ package struct RecordingReader: ~Copyable {
     /// The file's header and the part of its checkpoint read so far, until the checkpoint is complete.
     private var pendingStart: (header: RecordingHeader, checkpoint: [UInt8])?
     private var hasStarted = false
-    private var formerPings = FormerPings()
-    /// Whether closed connections are evidence in the recording. In earlier formats they only explain suspicions.
-    package let hasClosings: Bool
+    private var former = FormerRecords()
+    /// The lowest format among the files.
+    let oldestFormat: UInt32
     private let size: Int64
     private var sizeOfRead: Int64 = 0  // total size of the files read to their end
 
     /// - Throws: If there is nothing to read, or if one of the files is not a recording.
     package init(_ paths: [String]) throws(RecordingError) {
         let files = try Self.files(paths)
-        var (size, hasClosings): (Int64, Bool) = (0, true)
+        var size: Int64 = 0
+        var oldestFormat = RecordingFormat.version
         for path in files {
             let file = try RecordFile(path: path)
             size += file.size
-            hasClosings = hasClosings && file.format >= RecordingFormat.closings
+            oldestFormat = min(oldestFormat, file.format)
         }
-        (self.paths, self.size, self.hasClosings) = (files[...], size, hasClosings)
+        self.paths = files[...]
+        self.size = size
+        self.oldestFormat = oldestFormat
     }
 
     /// The given paths, with each folder replaced by its files.
@@ -108,7 +111,7 @@ package struct RecordingReader: ~Copyable {
     /// - Returns: Nil at the end.
     /// - Throws: If a file has disappeared since the reader was created.
     package mutating func next() throws(RecordingError) -> RecordingItem? {
-        if let input = formerPings.dequeue() { return .input(input) }
+        if let input = former.dequeue() { return .input(input) }
         while true {
             if file == nil {
                 guard let path = paths.popFirst() else { return nil }
@@ -142,15 +145,17 @@ package struct RecordingReader: ~Copyable {
     /// - Returns: Nil for a record that is only part of an item.
     private mutating func part(of record: RecordFile.Record) throws(RecordFile.Discontinuity) -> RecordingItem? {
         var reader = BinaryReader(record.body)
-        reader.layout = RecordingFormat.layout(of: file?.format ?? RecordingFormat.version)
+        let format = file?.format ?? RecordingFormat.version
+        reader.layout = RecordingFormat.layout(of: format)
         do throws(CorruptData) {
-            switch record.kind {
+            switch RecordKind(rawValue: record.kind) {
             case .header where pendingStart == nil && !hasStarted: pendingStart = (try reader.state(), [])
             case .checkpoint where pendingStart != nil:
                 let isLast = try reader.bool()
                 pendingStart?.checkpoint += record.body.dropFirst()
                 guard isLast, let (header, checkpoint) = pendingStart else { return nil }
                 (pendingStart, hasStarted) = (nil, true)
+                former.begin(header, checkpoint: checkpoint, format: format)
                 return .beginning(header, checkpoint: checkpoint)
             case .names where hasStarted:
                 var names: [KnownName] = []
@@ -158,12 +163,12 @@ package struct RecordingReader: ~Copyable {
                 return .names(names)
             case .clock where hasStarted:
                 let offset: Int64 = try reader.integer()
-                guard reader.isAtEnd else { throw CorruptData("it has more bytes than a record of its kind can have") }
+                try reader.requireEndOfRecord()
                 return .clock(wallOffset: offset)
-            default:
+            case let kind:
                 guard hasStarted else { throw CorruptData("the file header before it is incomplete") }
-                let input = try DetectorInput(record.kind, body: &reader)
-                return formerPings.convert(input, of: record.kind).map(RecordingItem.input)
+                guard let kind else { return try former.read(record.kind, body: &reader).map(RecordingItem.input) }
+                return former.convert(try DetectorInput(kind, body: &reader)).map(RecordingItem.input)
             }
             return nil
         } catch {

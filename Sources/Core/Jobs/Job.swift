@@ -367,10 +367,6 @@ extension Job: BinaryCodable {
     }
 
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        guard reader.layout > JobLayout.first else {
-            self.init(try FormerJob(from: &reader))
-            return
-        }
         self.init(at: try reader.integer())
         margin = try reader.integer(in: 0...(.max))
         postponement = try reader.integer()
@@ -389,27 +385,5 @@ extension Job: BinaryCodable {
         rests = try reader.state()
         log = try reader.state()
         if reader.layout >= JobLayout.finishedRuns { finished = try reader.state() }
-    }
-
-    /// A job of version 0.3.0 keeps its timeout until its next run. It had no times of its own, so they count from zero until `place`.
-    private init(_ former: FormerJob) {
-        since = 0
-        announced = AnnouncedTerms(every: former.announced, runsWithout: former.unannounced)
-        configured.every = former.configured
-        learned = LearnedInterval(interval: former.learned, gaps: former.gaps)
-        period = former.interval
-        due = former.interval
-        margin = former.margin
-        hasFailed = former.hasFailed
-        for delay in former.delays { lateness.append(delay) }
-    }
-
-    /// Gives a job of version 0.3.0 its times.
-    /// - Parameter postponement: By how much a pause or a downtime had moved its deadline.
-    package mutating func place(since: Int64, hasSucceeded: Bool, postponement: Int64) {
-        self.since = since
-        self.hasSucceeded = hasSucceeded
-        self.postponement = postponement
-        due = due?.addingSaturated(since).addingSaturated(postponement)
     }
 }

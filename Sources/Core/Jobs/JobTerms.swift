@@ -57,14 +57,6 @@ struct AnnouncedTerms: Hashable, Sendable {
 
     static let lastingRuns: UInt8 = 8
 
-    init() {}
-
-    /// For the state of version 0.3.0, which knew only the interval.
-    init(every: Int64?, runsWithout: UInt8) {
-        terms.every = every
-        runsWithoutTiming = runsWithout
-    }
-
     mutating func announce(_ new: JobTerms) {
         if new.hasTiming {
             terms.schedule = new.schedule

@@ -41,16 +41,6 @@ struct LearnedInterval: Hashable, Sendable {
     /// About as long as curl's five retries take.
     private static let retryTime: Int64 = 120_000_000_000
 
-    init() {}
-
-    /// For the state of version 0.3.0.
-    init(interval: Int64?, gaps: [Int64]) {
-        usual = interval == nil ? gaps : []
-        hasHadLongGap = gaps.count >= Self.enoughGaps
-        activeTime = gaps.reduce(0) { $0.addingSaturated($1) }
-        if let interval { adopt(interval, from: gaps) }
-    }
-
     /// - Returns: Whether a series of gaps has replaced an interval that had proved itself.
     @discardableResult
     mutating func observe(_ gap: Int64) -> Bool {

@@ -13,14 +13,13 @@ import Testing
         var details = PingDetails()
         details.reason = "exit status 1"
         var former = FormerPings()
+        former.describe(JobPing(.started, of: frame.key, details))
         let inputs = [
-            former.convert(.ping(JobPing(.started, of: frame.key, details), at: now), of: .pingDetails),
-            former.convert(.heartbeats([frame], at: now), of: .heartbeats),
-            former.convert(.heartbeats([beat, frame, beat], at: now), of: .heartbeats),
+            former.convert(.heartbeats([frame], at: now)), former.convert(.heartbeats([beat, frame, beat], at: now)),
             former.dequeue(), former.dequeue(), former.dequeue(),
         ]
         let expected: [DetectorInput?] = [
-            nil, .ping(JobPing(.failed, of: frame.key, details), at: now), .heartbeats([beat], at: now),
+            .ping(JobPing(.failed, of: frame.key, details), at: now), .heartbeats([beat], at: now),
             .ping(JobPing(.failed, of: frame.key), at: now), .heartbeats([beat], at: now), nil,
         ]
         #expect(inputs == expected)

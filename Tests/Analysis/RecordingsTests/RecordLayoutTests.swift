@@ -16,16 +16,26 @@ import Testing
         golden.add("start of a file of a detector without nodes", SegmentStart(.specimen()).bytes)
         for (number, input) in try DetectorInput.specimens().enumerated() {
             var buffer = RecordBuffer()
-            buffer.append(input)
-            golden.add("\(number) \(input.kind)", buffer.bytes)
+            // Two specimens are what former records are read as.
+            if [15, 16].contains(number), case .rules(let rules, _) = input {
+                buffer.append(formerRules: rules.all)
+                golden.add("\(number) formerRules", buffer.bytes)
+            } else {
+                buffer.append(input)
+                golden.add("\(number) \(input.kind)", buffer.bytes)
+            }
         }
         var clock = RecordBuffer()
         clock.append(wallOffset: -7)
         golden.add("clock", clock.bytes)
         try golden.check()
         let pinned = Set(try DetectorInput.specimens().map(\.kind))
-        let others: Set<RecordKind> = [.header, .checkpoint, .names, .clock, .disconnection, .pingDetails, .runStart]
+        let others: Set<RecordKind> = [.header, .checkpoint, .names, .clock]
         #expect(pinned.union(others) == Set(RecordKind.allCases), "every kind of input has a specimen")
+    }
+
+    @Test func `give no number of a former kind to a present one`() {
+        #expect(FormerRecordKind.allCases.allSatisfy { RecordKind(rawValue: $0.rawValue) == nil })
     }
 }
 
@@ -54,7 +64,6 @@ extension DetectorInput {
         case .noExpectation: .noExpectation
         case .rules: .rules
         case .peerAnswer: .peerAnswer
-        case .formerRules: .formerRules
         case .refusal: .refusal
         }
     }

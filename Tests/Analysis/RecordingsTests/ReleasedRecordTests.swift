@@ -55,7 +55,6 @@ extension DetectorInput {
     fileprivate var inFormat5: DetectorInput? {
         switch self {
         case .refusal, .commonCause, .ping, .wallOffset, .sharedJob, .absence: nil
-        case .formerRules(let recovery, let hold): .formerRules(recovery, hold?.inFormat5)
         case .rules(let table, let now):
             .rules(RuleTable(table.all.inFormat5, groups: table.groups.mapValues(\.inFormat5)), at: now)
         default: self

@@ -1,6 +1,8 @@
 import Foundation
 import PhiAccrual
-import PhiRecordings
+import PhiBinaryCoding
+
+@testable import PhiRecordings
 
 /// A temporary folder for one test. It is removed with this object.
 final class Scratch {
@@ -74,10 +76,11 @@ extension DetectorInput {
             .pause(key, until: instant(9_000), reason: "", at: instant(6_004)),
             .resumption(key, at: instant(6_005)), .forgetting(key, at: instant(6_006)),
             .noExpectation(key, at: instant(6_007)),
-            .formerRules(
-                RecoveryRule(minConsecutive: 3, flaps: 5, within: 7, quietPeriod: 9),
-                HoldRule(share: 0.3, minExcess: 4, maxDuration: 11)),
-            .formerRules(RecoveryRule(), nil),
+            .rules(
+                RuleTable(
+                    recovery: RecoveryRule(minConsecutive: 3, flaps: 5, within: 7, quietPeriod: 9),
+                    hold: HoldRule(share: 0.3, minExcess: 4, maxDuration: 11)), at: instant(6_007)),
+            .rules(RuleTable(recovery: RecoveryRule(), hold: nil), at: instant(6_007)),
             .closing(ClosedConnection(nodes: [key, NodeKey(rawValue: 7)], isShared: true), at: instant(6_008)),
             .closing(ClosedConnection(nodes: [], peer: .max, isReliable: false), at: instant(6_009)),
             .pause(key, until: instant(9_000), reason: "", endsWhenHeard: true, at: instant(6_010)),
@@ -122,5 +125,24 @@ extension DetectorInput {
         details.reason = "r"
         details.output = "o"
         return details
+    }
+}
+
+extension RuleTable {
+    init(recovery: RecoveryRule, hold: HoldRule?) {
+        self.init()
+        all.recovery = recovery
+        all.hold = hold
+    }
+}
+
+extension RecordBuffer {
+    /// A record of the formats before 5.
+    mutating func append(formerRules rules: NodeRules) {
+        var body = BinaryWriter()
+        body.write(FormerRecordKind.rules.rawValue)
+        body.write(rules.recovery)
+        body.write(rules.hold) { $0.write($1) }
+        append(body: body.bytes)
     }
 }

@@ -30,7 +30,7 @@ struct BudgetController: Sendable {
     private static var debts: ClosedRange<Float> { -4...16 }
     /// A budget is infeasible if the unavoidable mistakes exceed it by this factor, and these counts rule out bad luck.
     private static let tolerance: Float = 1.5
-    private static let minMistakes: Float = 2
+    static let minMistakes: Float = 2
     private static let minHeartbeats: Float = 256
 
     /// The share of gaps that the threshold should let through as mistakes.
@@ -58,12 +58,6 @@ struct BudgetController: Sendable {
 }
 
 extension BudgetController: BinaryCodable {
-    /// A controller that knows only what was last published about its budget.
-    init(wasInfeasible: Bool) {
-        isInfeasible = wasInfeasible
-        if wasInfeasible { unavoidableMistakes = Self.minMistakes }
-    }
-
     func write(to writer: inout BinaryWriter) {
         for number in [debt, heartbeats, unavoidableMistakes] { writer.write(number) }
         writer.write(isInfeasible)

@@ -194,12 +194,6 @@ extension Contract: BinaryCodable {
         writer.write(period.longestGap)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
-        try self.init(withoutPeriodFrom: &reader)
-        period.length = try reader.integer(in: 0...(.max))
-        period.gaps = try reader.integer()
-        period.longestGap = try reader.state()
-    }
-    init(withoutPeriodFrom reader: inout BinaryReader) throws(CorruptData) {
         deficit = try reader.float(in: 0...Self.maxDeficit)
         announced = try reader.state()
         proven = try reader.state()
@@ -210,5 +204,9 @@ extension Contract: BinaryCodable {
             throw CorruptData("unknown standing of a node")
         }
         standing = stored
+        guard reader.layout >= StateLayout.oneHistogram else { return }
+        period.length = try reader.integer(in: 0...(.max))
+        period.gaps = try reader.integer()
+        period.longestGap = try reader.state()
     }
 }

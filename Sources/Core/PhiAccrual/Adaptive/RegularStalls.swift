@@ -125,9 +125,6 @@ extension RegularStalls.Stall {
         length = max(gap, RegularStalls.lengthKept * length)
         age = 0
     }
-
-    /// A stall of an earlier version stays expected, although that version may have needed fewer repetitions.
-    mutating func keepExpected() { count = max(count, RegularStalls.repetitions) }
 }
 
 // MARK: Stored state
@@ -144,9 +141,6 @@ extension RegularStalls: BinaryCodable {
 }
 
 extension RegularStalls.Stall: BinaryCodable {
-    /// Layout 13 has one more byte, which has this value if the stall kept its distance.
-    private static let formerRegularRhythm: UInt8 = 2
-
     func write(to writer: inout BinaryWriter) {
         writer.write(age)
         writer.write(length)
@@ -158,8 +152,6 @@ extension RegularStalls.Stall: BinaryCodable {
         length = try reader.state()
         distance = try reader.state()
         count = try reader.integer()
-        guard reader.layout < StateLayout.repetitions else { return }
-        let rhythm = try reader.integer(in: 0...Self.formerRegularRhythm)
-        if rhythm == Self.formerRegularRhythm { keepExpected() }
+        if reader.layout < StateLayout.repetitions { try readFormerRhythm(from: &reader) }
     }
 }

@@ -20,10 +20,6 @@ extension Detector {
             guard policies.levels.map(\.name) == levels.map(\.name), !policies.isTooLarge else { break }
             if refusal(of: policies) == nil { apply(policies, isGradual: isGradual, at: now, into: &events) }
         case .rules(let rules, let now): apply(rules, at: now, into: &events)
-        case .formerRules(let recovery, let hold):
-            var rules = configuration.rules
-            (rules.all.recovery, rules.all.hold) = (recovery, hold)
-            apply(rules, at: .earliest, into: &events)
         case .pause(let key, let until, let reason, let endsWhenHeard, let now):
             pause(key, Pause(until: until, reason: reason, endsWhenHeard: endsWhenHeard), at: now, into: &events)
         case .resumption(let key, let now): resume(key, at: now, into: &events)

@@ -21,8 +21,6 @@ package enum DetectorInput: Hashable, Sendable {
     /// - isGradual: Whether most nodes get them in the next steps.
     case policies(PolicyTable, isGradual: Bool = false, at: Instant)
     case rules(RuleTable, at: Instant)
-    /// What recordings of version 0.1.0 have instead of `rules`.
-    case formerRules(RecoveryRule, HoldRule?)
     /// Planned absence: the node is not suspected before `until`.
     case pause(NodeKey, until: Instant, reason: String, endsWhenHeard: Bool = false, at: Instant)
     case resumption(NodeKey, at: Instant)
@@ -51,7 +49,7 @@ package enum DetectorInput: Hashable, Sendable {
             .absence(_, _, let now), .queued(_, let now), .carrier(_, let now):
             now
         case .ignoredSilence(let start, _): start
-        case .timestampUncertainty, .backlog, .formerRules: nil
+        case .timestampUncertainty, .backlog: nil
         }
     }
 }

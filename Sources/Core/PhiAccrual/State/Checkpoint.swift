@@ -71,7 +71,16 @@ extension Checkpoint {
         guard count <= configuration.capacity else {
             throw CorruptData("it has \(count) nodes, more than its maximum of \(configuration.capacity)")
         }
-        for slot in 0..<count { try readNode(slot, former: former, from: &reader) }
+        for slot in 0..<count {
+            if try !reader.bool() {
+                nodes.restoreVacantSlot()
+                clocks.append(StoredClock())
+            } else if layout >= StateLayout.silences {
+                try add(try SavedNode(from: &reader), as: slot, from: &reader)
+            } else {
+                try readFormerNode(slot, with: former, from: &reader)
+            }
+        }
         try nodes.readOrder(from: &reader)
         if layout >= StateLayout.carriers {
             nodes.carriers = try CarrierTable(from: &reader) { [nodes] in $0 < count && nodes.isInUse($0) }
@@ -122,14 +131,8 @@ extension Checkpoint {
         return configuration
     }
 
-    private mutating func readNode(
-        _ slot: Int, former: FormerDelays, from reader: inout BinaryReader
-    ) throws(CorruptData) {
-        guard try reader.bool() else {
-            nodes.restoreVacantSlot()
-            return clocks.append(StoredClock())
-        }
-        var saved = try SavedNode(from: &reader)
+    /// Adds the next slot with its node, and reads the node's model.
+    mutating func add(_ saved: SavedNode, as slot: Int, from reader: inout BinaryReader) throws(CorruptData) {
         let record = saved.record
         let suspicions = saved.coldState.suspicions
         let counts = [0, nodes.levelCount]
@@ -137,16 +140,12 @@ extension Checkpoint {
         guard nodes.canRestore(record), counts.contains(suspicions.recoveries.count),
             counts.contains(suspicions.causes.count), record.isPaused == (saved.coldState.pause != nil)
         else { throw contradiction }
-        saved.placeFormerJob(layout: reader.layout)
         nodes.restore(record, saved.coldState)
         let levels = try saved.readModel(into: slot, of: &nodes, from: &reader)
         guard levels.count == nodes.levelCount else { throw contradiction }
         if levels.kept.nonzeroBitCount < nodes.levelCount, record.state.phase != .new {
             learner.updateLevels(slot, in: &nodes, after: nil)
         }
-        clocks.append(saved.clock ?? StoredClock())
-        if saved.clock == nil {
-            saved.former.restore(slot, with: former, holds: holds.holds, in: &nodes, clocks: &clocks)
-        }
+        clocks.append(saved.clock)
     }
 }

@@ -118,9 +118,7 @@ extension Countdown: BinaryCodable {
         carrier = try Carrier(from: &reader)
         outageOfCarrier = try reader.integer(in: 0...(.max))
         guard reader.layout >= StateLayout.silentCarriers else {
-            // The earlier layout shows a silent carrier only by the hold that it has caused.
-            if outageOfCarrier > 0, wasHeld { ageOfCarrierSilence = .nanoseconds(outageOfCarrier) }
-            declaredCarrier = carrier?.undistinguished
+            completeFormerCarrier()
             return
         }
         ageOfCarrierSilence = try reader.optionalDuration()

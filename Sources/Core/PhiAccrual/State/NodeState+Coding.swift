@@ -25,7 +25,7 @@ extension WatchedNode: BinaryCodable {
         state = try reader.state()
         infeasibleLevels = try reader.integer()
         confirmations = try reader.integer(in: 0...Self.establishedHeartbeats)
-        flags = Flags(rawValue: try reader.integer(in: 0...Flags.all.rawValue))
+        flags = Flags(rawValue: try reader.integer())
         senderLate = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         group = try reader.integer()
         missing = try reader.integer(in: 0...(.max / 2))
@@ -95,43 +95,25 @@ extension NodeColdState: BinaryCodable {
         writer.write(suspicions.heardUntil?.nanoseconds)
     }
 
+    /// `FormerColdState` reads the layouts before `StateLayout.silences`.
     init(from reader: inout BinaryReader) throws(CorruptData) {
-        var former = FormerSilence()
-        try self.init(from: &reader, former: &former)
-    }
-
-    /// - Parameter former: Gets what earlier layouts have here about the node's silence.
-    init(from reader: inout BinaryReader, former: inout FormerSilence) throws(CorruptData) {
         self.init()
-        let isFormer = reader.layout < StateLayout.silences
         identity = try reader.optional { reader throws(CorruptData) in try reader.state() }
         senders.others = try reader.state()
         senders.discarded = try reader.integer(in: 0...(.max / 2))
         emitted = try reader.emittedCodes()
         pause = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        if isFormer { former.silentSince = try reader.optionalInstant() }
         disconnectedAt = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { suspicions.recoveries.append(try reader.state()) }
-        guard reader.layout >= StateLayout.initialBudgets else { return }
         announcesInterval = try reader.bool()
         senders.former = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        guard reader.layout >= StateLayout.lives else { return }
         restoreLife(try reader.integer(), restarts: try reader.integer())
-        if isFormer { try former.readDelays(from: &reader) }
-        guard reader.layout >= StateLayout.countdowns else { return }
         disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        closingKind = try reader.optional { reader throws(CorruptData) in
-            guard let kind = ClosingKind(rawValue: try reader.integer()) else {
-                throw CorruptData("a closed connection has an unknown kind")
-            }
-            return kind
-        }
+        closingKind = try reader.closingKind()
         wasAwayInPause = try reader.bool()
-        if reader.layout >= StateLayout.jobs, try reader.bool() { job = try reader.state() as Job }
-        guard reader.layout >= StateLayout.outages else { return }
+        if try reader.bool() { job = try reader.state() as Job }
         suspicions.hasKnownCause = try reader.bool()
         suspicions.delayed = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        guard !isFormer else { return }
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
             suspicions.causes.append(Evidence.Cause(rawValue: try reader.text()) ?? .timeout)
         }
@@ -161,12 +143,8 @@ extension HeldSilence: BinaryCodable {
 
 extension BinaryReader {
     /// The notices that were emitted and are not to be repeated.
-    fileprivate mutating func emittedCodes() throws(CorruptData) -> Set<Notice.Code> {
+    mutating func emittedCodes() throws(CorruptData) -> Set<Notice.Code> {
         var codes: Set<Notice.Code> = []
-        guard layout > StateLayout.codesByPosition else {
-            for code in Notice.Code.byPosition where try bool() { if let code { codes.insert(code) } }
-            return codes
-        }
         for _ in 0..<(try integer(UInt8.self)) {
             // A later version may have written a name that this one does not know. It is left out: a notice that
             // cannot be emitted cannot be repeated either.
@@ -174,12 +152,12 @@ extension BinaryReader {
         }
         return codes
     }
-}
 
-extension Notice.Code {
-    /// The codes in the order of `StateLayout.codesByPosition`: one flag for each. Nil for one that no longer exists.
-    fileprivate static let byPosition: [Notice.Code?] = [
-        .unnamed, nil, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused,
-        .resumed,
-    ]
+    mutating func closingKind() throws(CorruptData) -> ClosingKind? {
+        guard try bool() else { return nil }
+        guard let kind = ClosingKind(rawValue: try integer()) else {
+            throw CorruptData("a closed connection has an unknown kind")
+        }
+        return kind
+    }
 }

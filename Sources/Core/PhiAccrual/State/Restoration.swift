@@ -35,7 +35,7 @@ struct Restoration {
 
     private var jobs: JobKeeper { JobKeeper(learner: learner) }
 
-    private struct Persisted {
+    struct Persisted {
         var countdown: Countdown?
         var node: SavedNode
     }
@@ -63,11 +63,9 @@ struct Restoration {
                 let declared = countdown.declaredCarrier ?? carrier
                 nodes.carriers.restore(slot, with: carrier, declared: declared, foundSilentAt: foundSilentAt, at: now)
             }
-            let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
+            let stopped = stopped(after: countdown)
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
-            let lastRun = jobs.resume(
-                slot, countdown, of: saved.record, stopped: stopped, observedUntil: observedUntil, soonest: soonest,
-                in: &nodes)
+            let lastRun = jobs.resume(slot, countdown, observedUntil: observedUntil, soonest: soonest, in: &nodes)
             if let lastRun { silence.restart?.lastHeard = lastRun }
             if isSameLife, nodes[slot].state.phase == .left {
                 silence.announcedAbsence = saved.silence.announcedAbsence
@@ -92,6 +90,11 @@ struct Restoration {
         return bytes == nil || stored != nil
     }
 
+    /// When the node was persisted, as far as its last arrival shows that.
+    func stopped(after countdown: Countdown) -> Instant {
+        min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
+    }
+
     // MARK: The node
 
     /// Returns nil, or throws, before it has changed anything.
@@ -101,8 +104,11 @@ struct Restoration {
         guard let layout = nodes.settings.configuration.model.layout(of: version) else { return nil }
         var reader = BinaryReader(bytes)
         reader.layout = layout
-        let countdown = try layout >= StateLayout.countdowns ? Countdown(from: &reader) : nil
-        var saved = try SavedNode(from: &reader)
+        let persisted =
+            layout >= StateLayout.silences
+            ? Persisted(countdown: try Countdown(from: &reader), node: try SavedNode(from: &reader))
+            : try readFormerNode(from: &reader, in: nodes)
+        let saved = persisted.node
         let record = saved.record
         guard record.key == nodes[slot].key else { return nil }
         let levels = try saved.readModel(into: slot, of: &nodes, from: &reader)
@@ -116,12 +122,10 @@ struct Restoration {
         // With its time, which `lastSent` does not keep. A node that the earlier run did not hear has it there already.
         let newest = saved.silence.restart == nil ? record.newest : saved.coldState.senders.former
         nodes.coldStates[slot].senders = SenderArbiter(former: newest, discarded: saved.coldState.senders.discarded)
-        // Earlier layouts have timeouts without the present bounds.
         let isOutdated =
-            levels.kept.nonzeroBitCount < nodes.levelCount || layout < StateLayout.initialBudgets
-            || layout < StateLayout.contract && saved.timesOutBeforeAnnouncedInterval(slot, in: nodes)
+            levels.kept.nonzeroBitCount < nodes.levelCount || saved.hasFormerTimeouts(slot, in: nodes, layout: layout)
         if isOutdated, record.state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
-        return Persisted(countdown: countdown, node: saved)
+        return persisted
     }
 
     private func restoreRecord(_ stored: WatchedNode?, isSameLife: Bool, in nodes: inout NodeTable) {

@@ -4,6 +4,7 @@ import PhiBinaryCoding
 ///
 /// Checkpoints and persisted nodes name their layout, so that every later version can read them. A change of any byte,
 /// such as a new field, needs a new version here and a branch on `BinaryReader.layout` where the field is read.
+/// Code that converts an earlier layout belongs in the folder `Former`.
 package enum StateLayout {
     /// Version 1, of program version 0.1.0: emitted notice codes as one flag per code, in the order of that program.
     static let codesByPosition: UInt32 = 1

@@ -105,7 +105,6 @@ struct HistoryGenerator {
         case .commonCause: append(.commonCause([key], at: now))
         case .policies: append(.policies(try policies(), isGradual: chance(0.5), at: now))
         case .rules: append(.rules(RuleTable(rules(), groups: ["db": rules()]), at: now))
-        case .formerRules: append(.formerRules(rules().recovery, rules().hold))
         case .pause:
             // Maintenance often overruns.
             let paused = pick([key, lastPaused ?? key])

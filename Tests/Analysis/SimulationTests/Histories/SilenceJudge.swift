@@ -140,11 +140,6 @@ struct SilenceJudge {
         case .input(.policies(let table, _, _)):
             policies = [0, 1].map { table.effectivePolicy(sender.identity, level: $0).policy }
         case .input(.rules(let table, _)): replaceRules(with: table[sender.identity.group])
-        case .input(.formerRules(let recovery, let hold)) where sender.identity.group != "db":
-            var changed = rules
-            changed.recovery = recovery
-            changed.hold = hold
-            replaceRules(with: changed)
         default: break
         }
     }

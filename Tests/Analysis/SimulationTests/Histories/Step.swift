@@ -11,7 +11,7 @@ enum Step {
         case announcement, expectation, noExpectation, forgetting, absence
         case heartbeat, goodbye, failure, runStart, refusal, contender
         case closing, carrier, peerAnswer, commonCause
-        case policies, rules, formerRules, pause, resumption
+        case policies, rules, pause, resumption
         case advance, ignoredSilence, queued, timestampUncertainty, backlog, wallOffset, restart
     }
 
@@ -34,7 +34,6 @@ enum Step {
         case .commonCause(let keys, _): (.commonCause, keys)
         case .policies: (.policies, [])
         case .rules: (.rules, [])
-        case .formerRules: (.formerRules, [])
         case .pause(let key, _, _, _, _): (.pause, [key])
         case .resumption(let key, _): (.resumption, [key])
         case .advance: (.advance, [])

@@ -44,7 +44,9 @@ import Testing
             }
             var reader = BinaryReader(entry.bytes)
             reader.layout = layout
-            let value = try type.init(from: &reader)
+            let isFormer = type == NodeColdState.self && layout < StateLayout.silences
+            let value: any BinaryCodable =
+                try isFormer ? FormerColdState(from: &reader).state : type.init(from: &reader)
             #expect(reader.isAtEnd, "\(entry.name)")
             #expect(written { value.write(to: &$0) } == expected, "\(entry.name)")
         }
@@ -62,8 +64,7 @@ import Testing
         var reader = BinaryReader(
             try #require(GoldenEntry.all(in: "node.txt", of: "0.3.0").first { $0.name == "job" }).bytes)
         reader.layout = StateLayout.jobs
-        var job: Job = try reader.state()
-        job.place(since: 0x10000, hasSucceeded: true, postponement: 0)
+        let job = try FormerJob(from: &reader).converted(since: 0x10000, hasSucceeded: true, postponement: 0)
         #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 

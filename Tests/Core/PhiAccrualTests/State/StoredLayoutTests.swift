@@ -34,14 +34,15 @@ import Testing
         var node = WatchedNode(key: NodeKey(rawValue: 0x0102_0304_0506_0708))
         golden.add("watched node, new", bytes(node))
         (node.lastArrival, node.lastSent, node.senderLate) = (0x1112_1314_1516_1718, 0x2122_2324_2526_2728, -5)
-        (node.infeasibleLevels, node.confirmations, node.flags) = (0x81, 3, .all)
+        (node.infeasibleLevels, node.confirmations, node.flags) = (0x81, 3, WatchedNode.Flags(rawValue: .max))
         (node.group, node.missing, node.incarnation, node.sequence) = (0x3132, 0x41, 0x5152_5354, 0x6162_6364)
         node.state.phase = .trusted
         for level in [0, 2, 7] { node.state.suspect(atLevel: level) }
         golden.add("watched node, every field", bytes(node))
         for (flag, name) in [
             (WatchedNode.Flags.contended, "contended"), (.paused, "paused"), (.exempt, "exempt"), (.kept, "kept"),
-            (.wasHeld, "was held"), (.coalesced, "coalesced"), (.closed, "closed"), (.held, "held"),
+            (FormerSilence.wasHeldFlag, "was held"), (.coalesced, "coalesced"), (.closed, "closed"),
+            (FormerSilence.heldFlag, "held"),
         ] { golden.add("flag \(name)", [flag.rawValue]) }
         for (phase, name) in [
             (NodeState.Phase.new, "new"), (.learning, "learning"), (.trusted, "trusted"), (.left, "left"),
@@ -200,7 +201,7 @@ import Testing
         old.write(0 as UInt8)
         var reader = BinaryReader(old.bytes)
         reader.layout = StateLayout.codesByPosition
-        let read: NodeColdState = try reader.state()
+        let read = try FormerColdState(from: &reader).state
         #expect(reader.isAtEnd && read.senders.discarded == 4)
         #expect(read.emitted == [.budgetInfeasible, .resumed])
     }

@@ -36,12 +36,6 @@ package struct Carrier: Hashable, Sendable, Codable {
 
     /// An identity that tells it from other carriers with the same key and address.
     func distinguished(by node: NodeIdentity) -> Carrier { Carrier(kind, name: "\(name) (for \(node) and others)") }
-
-    /// The inverse of `distinguished`, for the layout that has stored only its result. Nil for any other carrier.
-    var undistinguished: Carrier? {
-        guard name.hasSuffix(" and others)"), let start = name.ranges(of: " (for ").last?.lowerBound else { return nil }
-        return Carrier(kind, name: String(name[..<start]))
-    }
 }
 
 extension Carrier: CustomStringConvertible, Comparable {

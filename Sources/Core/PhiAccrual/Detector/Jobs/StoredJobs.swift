@@ -12,25 +12,14 @@ extension JobKeeper {
     /// The runs of a job keep to the wall clock, so the detector's downtime counts unless it may hide one.
     ///
     /// - Parameters:
-    ///   - stopped: When the node was persisted, as far as its last arrival shows that.
     ///   - observedUntil: The earlier run listened at least until then.
     ///   - soonest: The instant by which nodes can have reconnected.
     /// - Returns: When the job ran last; nil if the node's allowance is not that of a job.
     func resume(
-        _ slot: Int, _ countdown: Countdown, of stored: WatchedNode, stopped: Instant, observedUntil: Instant,
-        soonest: Instant, in nodes: inout NodeTable
+        _ slot: Int, _ countdown: Countdown, observedUntil: Instant, soonest: Instant, in nodes: inout NodeTable
     ) -> Instant? {
-        guard nodes[slot].isJob else { return nil }
-        let wallTime = countdown.wallTime ?? nodes.wallTime(of: stopped)
+        guard nodes.followsJob(slot), let wallTime = countdown.wallTime else { return nil }
         let lastRun = wallTime.subtractingSaturated(countdown.silence)
-        if countdown.wallTime == nil {
-            // Version 0.3.0 stored how much of its timeout the job had used. In a pause, that clock stood still.
-            let used = stored.isPaused ? nil : countdown.used.first
-            let postponement = max(0, countdown.silence.subtractingSaturated(used ?? .max))
-            nodes.coldStates[slot].job?.place(
-                since: lastRun, hasSucceeded: stored.state.phase != .new, postponement: postponement)
-        }
-        guard nodes.followsJob(slot) else { return nil }
         let startOfDowntime = observedUntil > .earliest ? max(wallTime, nodes.wallTime(of: observedUntil)) : wallTime
         endDowntime(
             slot, from: startOfDowntime.subtractingSaturated(countdown.outageOfCarrier), to: soonest, in: &nodes)
@@ -46,15 +35,6 @@ extension JobKeeper {
 extension NodeTable {
     /// The runs of a job keep to the wall clock, so a persisted job notes its time, in Unix nanoseconds. Nil for other nodes.
     func wallTimeOfJob(_ slot: Int, at now: Instant) -> Int64? { self[slot].isJob ? wallTime(of: now) : nil }
-}
-
-extension SavedNode {
-    /// In a checkpoint of version 0.3.0, a job has no times of its own.
-    mutating func placeFormerJob(layout: UInt32) {
-        guard record.isJob, layout == StateLayout.jobs else { return }
-        let lastRun = min(record.arrivedAt, former.silentSince ?? .never)
-        coldState.job?.place(since: lastRun.nanoseconds, hasSucceeded: record.state.phase != .new, postponement: 0)
-    }
 }
 
 extension SharedJob {

@@ -5,7 +5,7 @@ import PhiBinaryCoding
 /// The table guarantees that each slot has a model and one state for each level, that each plan has one rule for each level, and that
 /// slots, plans, and groups are numbered without holes. `Models` describes the methods, and a `CompiledTable` offers them to the detector.
 struct ModelTable<Model: ArrivalModel>: Sendable {
-    private let levelCount: Int
+    let levelCount: Int
     /// By slot.
     private var models: [Model] = []
     /// A row for each slot.
@@ -18,7 +18,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
     /// only element of an array.
     private var initial: [(model: Model.Parameters, group: Model.GroupState)]
 
-    private var parameters: Model.Parameters { initial[0].model }
+    var parameters: Model.Parameters { initial[0].model }
     private var initialGroup: Model.GroupState { initial[0].group }
 
     init(_ parameters: Model.Parameters, levels levelCount: Int) {
@@ -177,7 +177,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         var states = (0..<levelCount).map { initialState(ofLevel: $0, at: place) }
         var stored = StoredLevels()
         for level in 0..<levelCount where !reader.isAtEnd {
-            if reader.layout < StateLayout.silences { stored.formerDeadlines.append(try reader.instant()) }
+            if reader.layout < StateLayout.silences { _ = try reader.instant() }  // `FormerLevels` reads it
             let policy: Policy = try reader.state()
             let state: Model.LevelState = try reader.state()
             stored.count += 1

@@ -4,7 +4,7 @@ import PhiBinaryCoding
 ///
 /// Nothing else in the detector depends on the kind of model. `ModelTable` has the implementation. `NodeTable` owns the value, and
 /// chooses the numbers of slots, plans, and groups.
-package protocol Models: Sendable {
+package protocol Models: FormerLevels, Sendable {
     // MARK: Learning
 
     /// Applies the steps `observe` and `updateLevels` in one call. That is all that most heartbeats need.
@@ -105,6 +105,4 @@ package struct StoredLevels: Sendable {
     var count = 0
     /// One bit for each level that has kept its policy, and so its state.
     var kept: UInt8 = 0
-    /// Layouts before `StateLayout.silences` have a deadline beside each level.
-    var formerDeadlines: [Instant] = []
 }

@@ -40,15 +40,10 @@ struct WatchedNode: Sendable {
         static var exempt: Flags { Flags(rawValue: 4) }
         /// The node is expected: retention does not apply, and it must return after a goodbye.
         static var kept: Flags { Flags(rawValue: 8) }
-        /// Only earlier layouts have it, in place of `Silence.wasHeld`.
-        static var wasHeld: Flags { Flags(rawValue: 16) }
         /// Other heartbeats were coalesced with its newest one, and its schedule starts there.
         static var coalesced: Flags { Flags(rawValue: 32) }
         /// Its connection closed since its newest heartbeat. Its `Silence` has a grace if that is evidence.
         static var closed: Flags { Flags(rawValue: 64) }
-        /// Only earlier layouts have it, in place of `Silence.heldUntil`.
-        static var held: Flags { Flags(rawValue: 128) }
-        static var all: Flags { [.contended, .paused, .exempt, .kept, .wasHeld, .coalesced, .closed, .held] }
     }
 
     /// Heartbeats until a node is trusted, and until a contending sender takes over.

@@ -45,7 +45,7 @@ struct FormerModel {
         try readHabits(from: &reader)
         peak = max(peak, try reader.float(in: 1...8) * unit)
         try reader.skip(bytes: 4)  // a peak with a longer memory
-        contract = try Contract(withoutPeriodFrom: &reader)
+        contract = try reader.state()
     }
 
     /// Each of these layouts added fields at the end.
@@ -162,9 +162,19 @@ struct FormerModel {
         try reader.skip(bytes: 8)  // the expected and the real mistakes
         // The bases 3 and 5 were corrections of the rule by recent gaps.
         let basis = TimeoutBasis(rawValue: try reader.integer(in: 0...7)) ?? .rule
-        return AdaptiveLevel(
-            timeout: timeout, basis: basis, isYoung: isYoung, controller: BudgetController(wasInfeasible: wasInfeasible)
-        )
+        let controller = try controller(wasInfeasible: wasInfeasible)
+        return AdaptiveLevel(timeout: timeout, basis: basis, isYoung: isYoung, controller: controller)
+    }
+
+    /// A controller that knows only what was last published about its budget. It is read from bytes of `StateLayout.oneHistogram`.
+    private static func controller(wasInfeasible: Bool) throws(CorruptData) -> BudgetController {
+        var writer = BinaryWriter()
+        for _ in 0..<2 { writer.write(0 as Float) }  // no debt, and no heartbeats
+        writer.write(wasInfeasible ? BudgetController.minMistakes : 0)  // the unavoidable mistakes
+        writer.write(wasInfeasible)
+        var reader = BinaryReader(writer.bytes)
+        reader.layout = StateLayout.oneHistogram
+        return try reader.state()
     }
 
     // MARK: A group

@@ -8,6 +8,16 @@ struct FormerSilence {
     var deadlines: [Instant] = []
     /// The facts that need no conversion.
     private(set) var facts = Silence()
+    private var isHeld = false
+
+    /// The flags of a record in these layouts, in place of `Silence.wasHeld` and `Silence.heldUntil`.
+    static let wasHeldFlag = WatchedNode.Flags(rawValue: 16)
+    static let heldFlag = WatchedNode.Flags(rawValue: 128)
+
+    mutating func takeFlags(from record: inout WatchedNode) {
+        facts.wasHeld = record.flags.remove(Self.wasHeldFlag) != nil
+        isHeld = record.flags.remove(Self.heldFlag) != nil
+    }
 
     mutating func readDelays(from reader: inout BinaryReader) throws(CorruptData) {
         if try reader.bool() { facts.heldSilence = try HeldSilence(from: &reader) }
@@ -36,11 +46,9 @@ struct FormerSilence {
         let zero = silence.restart?.countsFrom ?? node.arrivedAt
         if let began = nodes.coldStates[slot].pause?.began { silence.pausedAt = max(.zero, began - zero) }
         if silence.heldSilence?.silentSince != node.arrivedAt { silence.heldSilence = nil }
-        if node.flags.contains(.held) {
+        if isHeld {
             silence.heldUntil = max(.zero, Instant(nanoseconds: holds.heldUntil(nodes.scopes(of: slot))) - zero)
         }
-        silence.wasHeld = node.flags.contains(.wasHeld)
-        nodes[slot].flags.subtract([.held, .wasHeld])
         if node.state.phase == .left, !node.state.isSuspectedAnywhere, !node.isPaused { nodes.leave(slot) }
         delays.add(to: &silence, of: node, slot, zero: zero)
 

@@ -6,12 +6,11 @@ struct FormerPings {
     /// The further inputs of the last record.
     private var pending: ArraySlice<DetectorInput> = []
 
-    /// - Returns: The first input of the record; nil if it has only details. Get the others from `dequeue`.
-    mutating func convert(_ input: DetectorInput, of kind: RecordKind) -> DetectorInput? {
-        if kind == .pingDetails, case .ping(let ping, _) = input {
-            described = ping
-            return nil
-        }
+    /// Keeps the details for the report in the next record.
+    mutating func describe(_ ping: JobPing) { described = ping }
+
+    /// - Returns: The first input of the record. Get the others from `dequeue`.
+    mutating func convert(_ input: DetectorInput) -> DetectorInput? {
         guard case .heartbeats(let frames, let now) = input, frames.contains(where: \.isPing) else { return input }
         if let described = described.take(), frames.map(\.key) == [described.key] {
             return .ping(JobPing(inFormOf: frames[0], described.details), at: now)
