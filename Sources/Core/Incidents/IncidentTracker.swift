@@ -396,8 +396,7 @@ package struct IncidentTracker: Sendable {
         }
         troubles.restore(replaced: saved.replaced, at: now)
         troubles.fleet.alerts.stalls.adopt(saved.stalls, at: time)
-        // Version 0.3 kept a node that was down in its incident of unstable nodes too.
-        for slot in troubles.outages.table.causes.keys { troubles.unstable.remove(slot, .merged, in: troubles.fleet) }
+        troubles.removeFormerDuplicates()
     }
 
     private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {

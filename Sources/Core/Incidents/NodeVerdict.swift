@@ -97,14 +97,6 @@ package struct NodeVerdict: Hashable, Sendable {
             lateness = Duration(bounding: since.subtractingSaturated(time.unixNanoseconds).seconds)
         }
     }
-
-    /// What an event of version 0.3 or 0.4 shows of a job's runs.
-    private func runOfEarlierVersion(at time: Timestamp) -> TransitionMessage.Run {
-        var run = TransitionMessage.Run()
-        if verdict == .suspected { run.failed = time }
-        if isTrust, cause == nil { run.lastSuccess = time }
-        return run
-    }
 }
 
 /// The verdicts on all nodes at one moment.

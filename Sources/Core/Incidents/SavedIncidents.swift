@@ -4,6 +4,7 @@ import PhiBinaryCoding
 /// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 5, and writes version 5.
 struct SavedIncidents {
     private static let version: UInt8 = 5
+    private static let savedLosses: [Incident.EndReason] = [.merged, .forgotten, .recovered, .left]
 
     /// A node of an open incident.
     struct Node {
@@ -49,7 +50,7 @@ struct SavedIncidents {
         writer.write(list: open) { writer, open in
             writer.write(incident: open.incident)
             writer.write(list: open.nodes) { $0.write(node: $1) }
-            for reason in Self.savedLosses(in: Self.version) { writer.write(open.losses[reason] ?? 0) }
+            for reason in Self.savedLosses { writer.write(open.losses[reason] ?? 0) }
             writer.write(open.hasLostCause)
             writer.write(open.failures)
             writer.write(open.longestPhase.nanoseconds)
@@ -64,14 +65,10 @@ struct SavedIncidents {
         }
         return writer.bytes
     }
-
-    private static func savedLosses(in version: UInt8) -> [Incident.EndReason] {
-        version == 1 ? [.merged, .forgotten] : [.merged, .forgotten, .recovered, .left]
-    }
 }
 
 extension SavedIncidents {
-    /// - Parameter time: The present. Version 1 has only the time that was left of a pause.
+    /// - Parameter time: The present, which only version 1 needs.
     init(_ bytes: [UInt8], at time: Timestamp) throws(CorruptData) {
         var reader = BinaryReader(bytes)
         let version = try reader.integer(UInt8.self)
@@ -89,7 +86,7 @@ extension SavedIncidents {
             for _ in 0..<(try reader.count(ofBytes: 8)) {
                 entry.nodes.append(version == 1 ? try reader.nodeOfVersion1(at: time) : try reader.node(of: version))
             }
-            for reason in Self.savedLosses(in: version) {
+            for reason in version == 1 ? Self.lossesOfVersion1 : Self.savedLosses {
                 let count = try reader.tally()
                 if count > 0 { entry.losses[reason] = count }
             }
@@ -242,7 +239,7 @@ extension BinaryReader {
     }
 
     /// The part of a node that all versions have.
-    private mutating func verdict() throws(CorruptData) -> NodeVerdict {
+    mutating func verdict() throws(CorruptData) -> NodeVerdict {
         let group = try text()
         let name = try text()
         guard let node = try? NodeIdentity(group: group, name: name) else {
@@ -271,23 +268,6 @@ extension BinaryReader {
             let output = try text()
             node.failedRun?.output = output
         }
-        return node
-    }
-
-    fileprivate mutating func nodeOfVersion1(at time: Timestamp) throws(CorruptData) -> SavedIncidents.Node {
-        var node = SavedIncidents.Node(verdict: try verdict())
-        if try bool() {
-            let end = Timestamp(unixNanoseconds: time.unixNanoseconds.addingSaturated(try integer()))
-            node.pause = Incident.Pause(until: end, reason: "")
-        }
-        if try bool() { _ = try integer(Int64.self) }  // how long it was still to be kept without a verdict
-        guard try bool() else { return node }
-        // An unstable node: the count and the span of its restarts, and of its suspicions.
-        for _ in 0..<2 {
-            node.failures = max(node.failures, Flapping.minFailures, try tally())
-            _ = try integer(Int64.self)
-        }
-        node.longestPhase = Flapping.steadyTimes.upperBound
         return node
     }
 }

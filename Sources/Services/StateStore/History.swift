@@ -200,3 +200,13 @@ extension StateStore {
         return events
     }
 }
+
+extension RowReader {
+    /// The columns of level, group, and node.
+    mutating func topic() throws(StoreDamage) -> FeedTopic {
+        guard let topic = FeedTopic(storedLevel: try name(), group: try name(), node: try name()) else {
+            throw StoreDamage("a name of an event has a '/'")
+        }
+        return topic
+    }
+}

@@ -37,22 +37,6 @@ extension JournalRecord: BinaryCodable {
     }
 }
 
-extension StoredEvent {
-    fileprivate init(fromFormerRecord reader: inout BinaryReader) throws(CorruptData) {
-        let sequence: UInt64 = try reader.integer()
-        guard let topic = FeedTopic(storedLevel: try reader.name(), group: try reader.name(), node: try reader.name())
-        else { throw CorruptData("a name of an event has a '/'") }
-        let verdict: Verdict? = try reader.optional { reader throws(CorruptData) in
-            let text = try reader.text()
-            guard let verdict = Verdict(rawValue: text) else { throw CorruptData("unknown verdict \(text)") }
-            return verdict
-        }
-        self.init(
-            sequence: sequence, topic: topic, incarnation: try reader.integer(), verdict: verdict,
-            at: try reader.integer(), json: Array(try reader.bytes()))
-    }
-}
-
 extension StoreChange: BinaryCodable {
     private enum Kind: UInt8 {
         case tuning = 0
@@ -158,7 +142,7 @@ extension BinaryWriter {
 }
 
 extension BinaryReader {
-    fileprivate mutating func name() throws(CorruptData) -> String? {
+    mutating func name() throws(CorruptData) -> String? {
         try optional { reader throws(CorruptData) in try reader.text() }
     }
     fileprivate mutating func scope() throws(CorruptData) -> PolicyScope {
