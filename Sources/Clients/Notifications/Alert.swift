@@ -20,8 +20,6 @@ struct Alert: Sendable {
         let group: String?
         /// The name of its only node, if that has its own alert within a wider incident.
         var node: String?
-        /// Whether version 0.3 sent it, under a key without a scope.
-        var lacksScope = false
     }
     /// What people take an alert to be about. Successive incidents of one node have the same topic.
     struct Topic: Hashable {

@@ -4,7 +4,7 @@ import PhiPlatform
 
 /// The name of an installation in the keys of its alerts. Senders share an alert only if they have the same scope.
 ///
-/// `incidents.scope` replaces the names that are made here.
+/// `incidents.scope` replaces the names that are made here. No scope is empty.
 package enum AlertScope {
     /// The scope of a detector: its host, and digits that no other detector has, not even on a clone of its machine.
     ///
@@ -29,7 +29,7 @@ package enum AlertScope {
     /// The scope of the subscribers of one detector or of a quorum. It is the same for all of them, in any order of the detectors.
     package static func ofSubscribers(to scopes: [String]) -> String {
         let distinct = Set(scopes).sorted()
-        return distinct.count == 1 ? distinct[0] : "quorum-\(digits(distinct))"
+        return distinct.count == 1 && !distinct[0].isEmpty ? distinct[0] : "quorum-\(digits(distinct))"
     }
 
     /// Stands in for the scope of a detector that has not said its own.

@@ -56,11 +56,7 @@ struct Ledger: Sendable {
     mutating func restore(_ records: [AlertRecord], at now: Instant) {
         for var record in records {
             if record.isPending { record.noteAttempt() }  // perhaps after the last save
-            let isOfVersion1 = record.digest == nil && record.key == nil
-            if traits.keepsAlerts, isOfVersion1, record.wasSent {
-                record.key = AlertKey(scope: nil)
-                record.group = traits.routesByGroup ? record.incident.group : nil
-            }
+            record.addFormerKey(for: traits)
             if alerts[record.id]?.record.wasSent != true { add(record, at: now) }
         }
     }
@@ -123,7 +119,7 @@ struct Ledger: Sendable {
 
     /// Whether a node keeps its own alert while it moves to another incident. That is no news for the receiver.
     private func continues(_ alert: Alert, as namesake: Alert.ID) -> Bool {
-        guard alert.id.node != nil || namesake.node != nil, alert.id.group == namesake.group else { return false }
+        guard alert.record.node != nil || namesake.node != nil, alert.id.group == namesake.group else { return false }
         return alert.record.wasSent && alert.record.phase == .firing && alerts[namesake]?.record.phase == .firing
     }
 
@@ -132,7 +128,7 @@ struct Ledger: Sendable {
         time: Timestamp
     ) {
         guard var alert = alerts[id] else { return }
-        if id.lacksScope, state.incident.ended == nil {
+        if alert.record.key?.isFormer == true, state.incident.ended == nil {
             alert.end(.merged, "continues in a new alert: \(state.incident.summary)", at: now, time: time)
         } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
             alert.noteTakeover()
@@ -148,7 +144,7 @@ struct Ledger: Sendable {
     private func successor(
         of alert: Alert, among states: [String: IncidentState], departures: [NodeKey: Incident.EndReason]
     ) -> Alert.ID? {
-        guard traits.keepsAlerts, !traits.ignoresUpdates, alert.record.key?.scope != nil,
+        guard traits.keepsAlerts, !traits.ignoresUpdates, alert.record.key?.isFormer == false,
             let state = states[alert.id.incident], state.incident.kind != .unstable,
             alert.isBeingTakenOver(in: state, departures: departures), let nodes = alert.unpausedNodes
         else { return nil }

@@ -33,9 +33,7 @@ struct Message: Hashable, Sendable {
 
     var phase: Alert.Phase { Alert.Phase(of: incident) }
 
-    var alertID: Alert.ID {
-        Alert.ID(incident: incident.id, group: group, node: node, lacksScope: key != nil && key?.scope == nil)
-    }
+    var alertID: Alert.ID { Alert.ID(incident: incident.id, group: group, node: node).sent(under: key) }
 }
 
 extension Incident {
@@ -52,9 +50,9 @@ extension Incident {
 ///
 /// The id of the incident is no part of it, so that redundant subscribers, which give an incident different ids, share one alert.
 /// An alert keeps the key under which it was first sent.
-struct AlertKey: Codable, Hashable, Sendable {
-    /// The installation that sends it; nil if version 0.3 sent it, which had no scopes.
-    let scope: String?
+struct AlertKey: Hashable, Sendable {
+    /// The installation that sends it.
+    let scope: String
     /// Usually 1. It is higher if an earlier alert about the same subject was still open.
     let firstNumber: Int
     /// Alertmanager tells no one that an alert has changed, so each piece of news is one more alert, with the next number.
@@ -62,7 +60,7 @@ struct AlertKey: Codable, Hashable, Sendable {
     /// The kind and the subject under which it was first sent, if a wider incident or another sender has inherited the key.
     var inheritedTopic: String?
 
-    init(scope: String?, number: Int = 1) {
+    init(scope: String, number: Int = 1) {
         self.scope = scope
         firstNumber = number
         lastNumber = number

@@ -40,9 +40,7 @@ struct AlertRecord: Hashable, Sendable {
     /// When the receiver last acknowledged a message or a reminder about it; nil in a record before version 3.
     var toldAt: Timestamp?
 
-    var id: Alert.ID {
-        Alert.ID(incident: incident.id, group: group, node: node, lacksScope: key != nil && key?.scope == nil)
-    }
+    var id: Alert.ID { Alert.ID(incident: incident.id, group: group, node: node).sent(under: key) }
     /// The kind and the subject under which the receiver knows it.
     var topicInKey: String { node.map { "\(Incident.Kind.node.rawValue)/\(group ?? "")/\($0)" } ?? incident.topicInKey }
     var phase: Alert.Phase { end == nil ? Alert.Phase(of: incident) : .ended }
@@ -93,6 +91,26 @@ extension AlertRecord: Codable {
         else {
             throw DecodingError.dataCorruptedError(forKey: .key, in: object, debugDescription: "invalid numbers")
         }
+    }
+}
+
+extension AlertKey: Codable {
+    private enum CodingKeys: String, CodingKey { case scope, firstNumber, lastNumber, inheritedTopic }
+
+    init(from decoder: any Decoder) throws {
+        let object = try decoder.container(keyedBy: CodingKeys.self)
+        scope = try object.decodeIfPresent(String.self, forKey: .scope) ?? Self.former.scope
+        firstNumber = try object.decode(Int.self, forKey: .firstNumber)
+        lastNumber = try object.decode(Int.self, forKey: .lastNumber)
+        inheritedTopic = try object.decodeIfPresent(String.self, forKey: .inheritedTopic)
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var object = encoder.container(keyedBy: CodingKeys.self)
+        try object.encodeIfPresent(sentScope, forKey: .scope)
+        try object.encode(firstNumber, forKey: .firstNumber)
+        try object.encode(lastNumber, forKey: .lastNumber)
+        try object.encodeIfPresent(inheritedTopic, forKey: .inheritedTopic)
     }
 }
 

@@ -138,8 +138,17 @@ import Testing
         bench.update(Incident.down("a").closed())
         bench.run(for: .zero)
         let steps = bench.accepted.flatMap(\.messages).filter { !$0.isRepeat }.map {
-            "\($0.step) \($0.key?.scope ?? "-")"
+            "\($0.step) \($0.key?.sentScope ?? "-")"
         }
         #expect(steps == (kind.traits.keepsAlerts ? ["opened here", "closed -", "closed here"] : ["closed -"]))
+    }
+
+    @Test(arguments: [
+        #"{"firstNumber":1,"lastNumber":1}"#, #"{"firstNumber":2,"inheritedTopic":"a","lastNumber":3,"scope":"b"}"#,
+    ])
+    func `and a key is saved as it was read, with or without a scope`(json: String) throws {
+        let key = try WireJSON.decode(AlertKey.self, from: Array(json.utf8))
+        #expect(String(decoding: try WireJSON.encode(key), as: UTF8.self) == json)
+        #expect(key.isFormer == !json.contains("scope"))
     }
 }

@@ -98,7 +98,7 @@ private struct PostedAlert: Encodable {
             labels["subject"] = "\(group)/\(node)"
             labels["node"] = node
         }
-        if let scope = message.key?.scope { labels["phi_scope"] = scope }
+        if let scope = message.key?.sentScope { labels["phi_scope"] = scope }
         annotations = Self.annotations(for: incident.labels)
         let clock = ReceiverClock(delivery.receiver)
         annotations["summary"] = clock.localized(incident.summary)

@@ -85,7 +85,7 @@ private struct PagerDutyEvent: Encodable {
     private static func key(of message: Message) -> String {
         let number = message.key.flatMap { $0.firstNumber > 1 ? "\($0.firstNumber)" : nil }
         // The number comes first, because a subject may end in anything.
-        let parts = ["phi", message.key?.scope, number, message.key?.inheritedTopic ?? message.incident.topicInKey]
+        let parts = ["phi", message.key?.sentScope, number, message.key?.inheritedTopic ?? message.incident.topicInKey]
         let whole = parts.compactMap(\.self).joined(separator: "/")
         return whole.utf8.count <= 255 ? whole : "phi/\(fingerprint([whole]))"
     }

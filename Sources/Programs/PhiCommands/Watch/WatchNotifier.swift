@@ -31,8 +31,7 @@ final class WatchNotifier: Sendable {
         if folder == nil { for warning in file.receivers.warningsWithoutState { Console.note(warning) } }
         // A detector may use the same folder.
         let files = folder.map {
-            AlertFiles(
-                incidents: "\($0)/watch.incidents", ledgers: "\($0)/watch.notifications", former: "\($0)/watch.state")
+            AlertFiles(incidents: "\($0)/watch.incidents", ledgers: "\($0)/watch.notifications")
         }
         let scopeFile = folder.map { DurableFile(path: "\($0)/watch.scope", layout: .text) }
         let scope = SubscriberScope(named: file.incidents.scope, feed: feed, file: scopeFile, at: MonotonicClock.now)
