@@ -37,7 +37,7 @@ spec:
   template:
     metadata: {labels: {app: phi}}
     spec:
-      # Otherwise the service "phi" sets variables such as PHI_PORT, which the detector reports as unknown settings.
+      # Otherwise the service "phi" sets variables such as PHI_PORT, and the detector logs a warning for each.
       enableServiceLinks: false
       # With the default policy, each mount would make the secret key readable for the group.
       securityContext:

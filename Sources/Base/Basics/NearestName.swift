@@ -10,6 +10,17 @@ extension String {
         }
     }
 
+    /// The variable among `names` of which this is a misspelling; nil if it is one of them, or may have another purpose.
+    ///
+    /// It is stricter than `nearest`, because the answer leads to a refusal, and other programs set variables such as `PHI_PORT`.
+    package func variableMeant(among names: [String]) -> String? {
+        guard hasPrefix("PHI_"), !names.contains(self) else { return nil }
+        return names.first { name in
+            let tolerance = name.count < "PHI_RETENTION".count ? 1 : 2
+            return abs(name.count - count) <= tolerance && editDistance(to: name) <= tolerance
+        }
+    }
+
     /// Edit distance, ignoring case: letters omitted, inserted, replaced, or swapped with their neighbour.
     private func editDistance(to other: String) -> Int {
         let (a, b) = (Array(lowercased()), Array(other.lowercased()))

@@ -131,14 +131,48 @@ import Testing
 
     @Test func `warns about unknown PHI_ variables`() throws {
         let environment = [
-            "PHI_LEVLES": "a", "PHI_COLOUR": "red", "PHI_CONFIG": "phi.yaml", "PHI_PYTHON": "python3", "PATH": "/bin",
+            "PHI_NOTIFIER": "a", "PHI_COLOUR": "red", "PHI_CONFIG": "phi.yaml", "PHI_PYTHON": "python3", "PATH": "/bin",
             "PHI_WARNINGS_AS_ERRORS": "1",
         ]
         #expect(
             try read(environment: environment).warnings == [
                 #"unknown environment variable "PHI_COLOUR" is ignored"#,
-                #"unknown environment variable "PHI_LEVLES" is ignored: did you mean "PHI_LEVELS"?"#,
+                #"unknown environment variable "PHI_NOTIFIER" is ignored: did you mean "PHI_NOTIFY"?"#,
             ])
+    }
+
+    @Test(arguments: ConfigurationKey.all.compactMap(\.variable) + ["PHI_CONFIG", "PHI_KEY", "PHI_ROLES"])
+    func `refuses each variable with one wrong letter`(variable: String) throws {
+        let letters = Array(variable)
+        var names = ["PHI_" + variable.dropFirst(4).lowercased(), variable + "S"]
+        for index in 4..<letters.count {
+            let (head, tail) = (String(letters[..<index]), String(letters[(index + 1)...]))
+            names += [head + tail, head + "Q" + tail]
+        }
+        for name in names {
+            let error = try #require(throws: InvalidConfiguration.self) { try read(environment: [name: "1"]) }
+            #expect("\(error)".contains("\(name): unknown environment variable: write \(variable),"))
+        }
+    }
+
+    @Test func `refuses a variable for a nested key, and says how to set that`() throws {
+        let error = try #require(throws: InvalidConfiguration.self) { try read(environment: ["PHI_LIMITS_NODES": "9"]) }
+        #expect("\(error)".contains("write PHI_LIMITS='{nodes: VALUE}'"))
+    }
+
+    @Test func `accepts the variables that Kubernetes, hooks, and tools set`() throws {
+        let services = ["PHI"] + ConfigurationKey.all.compactMap(\.variable)
+        let ofService = ["PORT", "SERVICE_HOST", "SERVICE_PORT", "PORT_7700_TCP", "PORT_7700_TCP_ADDR"]
+        let others = """
+            EVENT_AT EVENT_ID EVENT_TO EVENT_NODE EVENT_LEVEL INCIDENT_ID INCIDENT_URL LEADER LEADER_TOKEN TOKEN SERVER_KEY \
+            INVITATION TRACES GOLDEN HISTORIES LIVES SOAK BEFORE HOST HOME VERSION URL NAME
+            """
+        let names =
+            services.flatMap { service in ofService.map { "\(service)_\($0)" } }
+            + others.split(separator: " ").map { "PHI_\($0)" }
+        var environment = Dictionary(uniqueKeysWithValues: names.map { ($0, "tcp://10.0.0.1:7700") })
+        environment["PHI_NOTIFI"] = ""
+        #expect(try read(environment: environment).configuration.notify == [])
     }
 
     @Test func `warns about an on_close in which a living node cannot connect again`() throws {

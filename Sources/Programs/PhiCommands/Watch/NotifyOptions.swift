@@ -27,9 +27,7 @@ struct NotifyOptions: ParsableArguments {
     /// The file as it is now; nil without one.
     func read() throws -> NotifyFile? {
         guard !receivers.isEmpty else { return nil }
-        let read = try NotifyFile(receivers.map(NotifyArgument.init(reading:)))
-        for warning in read.warnings { Console.note(warning) }
-        return read
+        return try NotifyFile(receivers.map(NotifyArgument.init(reading:)))
     }
 }
 

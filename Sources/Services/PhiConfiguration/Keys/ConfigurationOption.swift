@@ -92,7 +92,7 @@ package struct OptionWithoutGroup: Error, CustomStringConvertible {
 /// A setting made on the command line.
 package struct OptionSetting: Sendable {
     /// As the user wrote it: `--max-nodes`.
-    let name: String
+    package let name: String
     /// The keys that lead to the setting in a file: `["limits", "nodes"]`.
     let path: [String]
     let content: RawValue.Content

@@ -6,6 +6,8 @@ extension ConfigurationKey {
         "notify",
         ValueCodec(
             parse: { builder, value, path in
+                let variables = value.variablesInReceivers
+                guard variables.isEmpty else { return builder.problems += variables }
                 var reader = ReceiverReader(secretsMayBeHidden: builder.secretsMayBeHidden)
                 let receivers = reader.receivers(in: value, after: builder.earlierReceivers)
                 builder.problems += reader.problems

@@ -9,7 +9,6 @@ package struct NotifyFile: Hashable, Sendable {
     package let page: String?
     /// The state folder.
     package let state: String?
-    package let warnings: [String]
 
     /// Checks each key by itself, since the levels are those of another process.
     /// - Throws: All mistakes.
@@ -20,6 +19,5 @@ package struct NotifyFile: Hashable, Sendable {
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
         page = builder.configuration.externalURL.resolved(servingAt: nil)
         state = builder.configuration.state
-        warnings = builder.notationWarnings
     }
 }

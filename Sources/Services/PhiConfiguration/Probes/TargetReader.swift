@@ -4,7 +4,6 @@ import PhiProbes
 /// Reads Phi's own list of targets, in a file of probes or in the configuration. It goes on after a mistake, so that one run shows all of them.
 struct TargetReader {
     private var plan = ProbePlan()
-    private var warnings: [ConfigurationProblem] = []
     private var reader = ProbeReader()
     /// Where each name was given.
     private var names: [NodeIdentity: SourceLocation] = [:]
@@ -60,7 +59,7 @@ struct TargetReader {
     /// - Throws: All mistakes.
     func finish() throws(InvalidConfiguration) -> ProbeFile {
         guard problems.isEmpty else { throw InvalidConfiguration(problems) }
-        var file = ProbeFile(plan, warnings: warnings.map(\.description))
+        var file = ProbeFile(plan)
         file.add(urls: unnamed)
         return file
     }
@@ -142,8 +141,8 @@ struct TargetReader {
         let port: UInt16? = if case .services = query { nil } else { target.probe.check.port }
         let key = DiscoveredNames(query: query, group: target.identity.group, port: port, isSecond: isSecond)
         if let other = discoveries[key] {
-            let sentence = "skipped: its targets would have the names of those at \(other); give it its own 'group'"
-            return warnings.append(ConfigurationProblem(location, sentence))
+            return reader.report(
+                location, "its targets would have the names of those at \(other): give it its own 'group'")
         }
         discoveries[key] = location
         plan.discoveries.append(ProbeDiscovery(query: query, template: target))

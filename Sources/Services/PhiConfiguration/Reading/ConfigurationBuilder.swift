@@ -18,8 +18,6 @@ struct ConfigurationBuilder {
 
     var configuration = ServiceConfiguration()
     var problems: [ConfigurationProblem] = []
-    /// Notations in the file that are valid, but probably mean something else to their author.
-    var notationWarnings: [String] = []
     var secretsMayBeHidden = false
     /// Whether the last file had no key.
     var hasReadEmptyFile = false

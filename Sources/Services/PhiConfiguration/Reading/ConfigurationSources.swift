@@ -46,7 +46,7 @@ package struct ConfigurationSources: Sendable {
         if let file { builder.parse(file.contents, named: file.name) }
         // A file of --notify is read in the same way, and must not change this.
         let isFileEmpty = builder.hasReadEmptyFile
-        let warnings = builder.parse(environment: environment) + builder.notationWarnings
+        let warnings = builder.parse(environment: environment)
         for argument in notify { builder.parse(argument) }
         for option in options { builder.parse(option.written) }
         builder.finish(lateness: lateness)
@@ -78,16 +78,12 @@ extension ConfigurationBuilder {
             let document = try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
             hasReadEmptyFile = document.isNothing || document.entries?.isEmpty == true
             parse(document)
-            let notations = document.foreignNotations().prefix(20)
-            notationWarnings = notations.map(\.description)
-            // An invalid file shows no warnings, and these may be the cause.
-            if !problems.isEmpty { problems += notations }
         } catch { problems.append(error.problem) }
     }
 
     /// Parses each variable as the value of its key in a file. Ignores empty variables.
     ///
-    /// - Returns: A sentence for each unknown variable that starts with `PHI_`.
+    /// - Returns: A sentence for each unknown variable that starts with `PHI_`, and that another program may have set.
     fileprivate mutating func parse(environment: [String: String]) -> [String] {
         let keys = ConfigurationKey.all.reduce(into: [String: ConfigurationKey]()) { keys, key in
             if let variable = key.variable { keys[variable] = key }
@@ -100,6 +96,9 @@ extension ConfigurationBuilder {
                     if case .nothing = value.content { continue }
                     key.codec.parse(&self, value, key.path)
                 } catch { problems.append(error.problem) }
+            } else if !text.isEmpty, let correction = Self.correction(ofVariable: name) {
+                report(
+                    .variable(name.escapingControls), "unknown environment variable: write \(correction), or unset it")
             } else if !ConfigurationSources.otherVariables.contains(name) {
                 let ignored = "unknown environment variable \"\(name.escapingControls)\" is ignored"
                 let nearest = name.nearest(in: keys.keys.sorted())
@@ -107,5 +106,22 @@ extension ConfigurationBuilder {
             }
         }
         return warnings
+    }
+
+    /// What to write instead of a variable that nearly has the name of a setting; nil for any other variable.
+    private static func correction(ofVariable name: String) -> String? {
+        let variables =
+            ConfigurationKey.all.compactMap(\.variable) + ConfigurationKey.sharedVariables.keys.sorted()
+            + [ConfigurationSources.fileVariable]
+        if let meant = name.variableMeant(among: variables) { return meant }
+        for key in ConfigurationKey.all {
+            guard let variable = key.variable,
+                let nested = key.family.first(where: { name == "PHI_" + $0.path.uppercased().replacing(".", with: "_") }
+                )
+            else { continue }
+            let names = nested.path.split(separator: ".").dropFirst()
+            return "\(variable)='\(names.reversed().reduce("VALUE") { value, name in "{\(name): \(value)}" })'"
+        }
+        return nil
     }
 }

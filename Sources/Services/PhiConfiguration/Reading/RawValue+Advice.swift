@@ -6,26 +6,20 @@ extension RawValue {
     private static let adviceOnSecrets =
         "put a secret into a file, and write file:PATH, or only the path for a key that ends in _file"
 
-    /// A warning for each tag, and for each variable in a receiver. None repeats a value, which may be a secret.
-    func foreignNotations(isInReceiver: Bool = false) -> [ConfigurationProblem] {
-        if hasForeignTag {
-            return [
-                ConfigurationProblem(
-                    location,
-                    "Phi ignores tags such as !secret, and takes the text after them as it is: \(Self.adviceOnSecrets)")
-            ]
-        }
+    static let adviceOnTags =
+        "tags such as !secret are not supported: \(adviceOnSecrets); put a value that begins with ! in quotes"
+
+    /// A problem for each value of these receivers that refers to a variable. None repeats the value, which may be a secret.
+    var variablesInReceivers: [ConfigurationProblem] {
         switch content {
         case .nothing: return []
         case .text(let text):
-            let hasVariable = isInReceiver && (text.contains("${") || text.hasPrefix("$"))
+            let hasVariable = text.contains("${") || text.wholeMatch(of: /\$[A-Z_][A-Z0-9_]*/) != nil
             return hasVariable ? [ConfigurationProblem(location, Self.adviceOnVariables)] : []
-        case .list(let items): return items.flatMap { $0.foreignNotations(isInReceiver: isInReceiver) }
+        case .list(let items): return items.flatMap(\.variablesInReceivers)
         case .mapping(let entries):
             // The shell replaces the variables of a command.
-            return entries.flatMap {
-                $0.value.foreignNotations(isInReceiver: $0.key == "notify" || isInReceiver && $0.key != "exec")
-            }
+            return entries.filter { $0.key != "exec" }.flatMap(\.value.variablesInReceivers)
         }
     }
 }
