@@ -140,7 +140,8 @@ class Detector(Service):
             self, run: Workspace, *options: object, command: str = "detect", name: str = "detector", launcher: Sequence[object] = (),
             endpoints: Mapping[str, str] | None = None, variables: Mapping[str, str] | None = None, starts: bool = True) -> None:
         self.endpoints = {**socket_files(run.folder, name), "http": "off", **(endpoints or {})}
-        addresses = [f"--{kind}={endpoint}" for kind, endpoint in self.endpoints.items()]
+        addresses = [f"--{kind}={self.endpoints[kind]}" for kind in self.endpoints if kind != "http"]
+        addresses += unless_given(f"--http={self.endpoints['http']}", options)
         super().__init__(run, *(launcher or [run.phi]), command, *addresses, *options, variables=variables, starts=starts)
 
     def start(self) -> None:
@@ -150,6 +151,12 @@ class Detector(Service):
     def phi(self, *arguments: object, statuses: Sequence[int] = (0, 1)) -> str:
         """What a command prints that asks this detector."""
         return self.run.output(*arguments, "--control", self.at["control"], "--timeout=60s", statuses=statuses)
+
+
+def unless_given(default: str, options: Sequence[object]) -> list[str]:
+    """A default such as `--for=1h`, or nothing if the options have that option. Phi refuses an option with two values."""
+    names = [str(option).partition("=")[0] for option in options]
+    return [] if default.partition("=")[0] in names else [default]
 
 
 def prioritise(process: int) -> None:

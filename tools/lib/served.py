@@ -6,7 +6,7 @@ import socket
 import urllib.parse
 
 import zmq
-from harness import Detector, free_port, until
+from harness import Detector, free_port, unless_given, until
 from live import get, require
 from secured import heartbeat
 
@@ -39,7 +39,7 @@ class HTTPDetector(Detector):
         return self.run.start(self.run.phi, "beat", "--to", self.at["heartbeats"], "--group", group, "--node", node, *(options or ["--every=200ms"]))
 
     def swarm(self, nodes, *options):
-        return self.run.start(self.run.phi, "swarm", "--to", self.at["heartbeats"], "--nodes", nodes, "--for=1h", *options)
+        return self.run.start(self.run.phi, "swarm", "--to", self.at["heartbeats"], "--nodes", nodes, *unless_given("--for=1h", options), *options)
 
     def announce(self, names, **frame):
         """Adds nodes that are not suspected for hours."""

@@ -54,8 +54,10 @@ package struct FeedSubscriber: ~Copyable {
     private var news = NewsWait()
     private var isSubscribedToTopics = true
     private var lag = LagMeter()
-    /// The detector's levels, if that of `topics` is not among them.
-    package private(set) var knownLevels: [String]?
+    /// The names of the detector's levels, sorted; nil until its first beacon.
+    package private(set) var levels: [String]?
+    /// Whether no event is fetched or delivered yet, because `levels` must come first.
+    private var waitsForLevels: Bool
     private var ready: ArraySlice<FeedReplica.Delivery> = []
     private var asked: (query: FeedReplica.Query, id: Int64, repeatAt: Instant)?
     private var lastID: Int64 = 0
@@ -86,13 +88,14 @@ package struct FeedSubscriber: ~Copyable {
     ///   - topics: Nil for all events.
     ///   - states: What the detector is asked for. Other transitions may arrive too, such as from an older detector.
     ///   - startsOver: Whether the last event of each node follows a gap, and not only those that the gap changed.
+    ///   - waitsForLevels: Whether `levels` is known before the first event is delivered.
     ///   - wakeUp: A signal on it ends a waiting `next`.
     /// - Throws: If an endpoint cannot be used. The service need not be running yet.
     package init(
         events eventsEndpoint: Endpoint, control controlEndpoint: Endpoint, others: [FeedEndpoints] = [],
         from start: PhiEvents.Start = .snapshot,
         after cursor: EventCursor? = nil, only topics: FeedTopics? = nil, states: WantedStates = .all,
-        startingOverAfterGaps startsOver: Bool = false, wakeUp: WakeUp
+        startingOverAfterGaps startsOver: Bool = false, waitsForLevels: Bool = false, wakeUp: WakeUp
     ) throws(ZeroMQError) {
         let context = try Context()
         let events = try Socket(.subscribe, in: context)
@@ -126,6 +129,7 @@ package struct FeedSubscriber: ~Copyable {
         self.connectors = connectors
         self.topics = topics
         self.states = states
+        self.waitsForLevels = waitsForLevels
     }
 
     /// Waits for the next item; nil if `wakeUp` was signalled or the timeout is over.
@@ -140,9 +144,11 @@ package struct FeedSubscriber: ~Copyable {
             try receiveAnswers()
             try connectors.events.advance(events)
             try connectors.control.advance(control)
-            try request()
-            try waitForNews()
-            ready += replica.dequeueDeliveries()
+            if !waitsForLevels {
+                try request()
+                try waitForNews()
+                ready += replica.dequeueDeliveries()
+            }
             guard ready.isEmpty else {
                 // A flood must not keep it from ending.
                 try loop.poll()
@@ -234,7 +240,7 @@ package struct FeedSubscriber: ~Copyable {
     private mutating func turnToNextDetector() throws(ZeroMQError) {
         var next = try FeedSubscriber(
             events: rotation[0].events, control: rotation[0].control, others: Array(rotation.dropFirst()), only: topics,
-            states: states, wakeUp: stop)
+            states: states, waitsForLevels: waitsForLevels, wakeUp: stop)
         next.replica = replica
         next.listening = listening
         next.hasTurned = true
@@ -265,9 +271,8 @@ package struct FeedSubscriber: ~Copyable {
                 // The numbers of other events say nothing about those of some topics.
                 let own = topics.map { beacon?.levels[$0.level]?.sequence ?? 0 }
                 replica.receiveBeacon(epoch: header.epoch, sequence: header.sequence, own: own)
-                if let topics, let levels = beacon?.levels.keys, !levels.contains(topics.level) {
-                    knownLevels = levels.sorted()
-                }
+                levels = beacon?.levels.keys.sorted() ?? levels
+                waitsForLevels = false
                 lastBeacon = beacon
                 if let said = beacon?.listening { listening.receive(said) }
             } else if topics != nil {

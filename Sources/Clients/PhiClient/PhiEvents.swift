@@ -142,7 +142,7 @@ public struct PhiEvents: AsyncSequence, Sendable {
         let subscriber = try FeedSubscriber(
             events: feeds[0].events, control: feeds[0].control, others: Array(feeds.dropFirst()), from: start,
             only: topics, states: states,
-            startingOverAfterGaps: true, wakeUp: stopping)
+            startingOverAfterGaps: true, waitsForLevels: level != nil, wakeUp: stopping)
         return try ResourceThread(name: "phi-events", owning: subscriber, until: stopping)
     }
 
@@ -151,7 +151,7 @@ public struct PhiEvents: AsyncSequence, Sendable {
     private func read(upTo limit: Int, from subscriber: inout FeedSubscriber) throws -> [Element] {
         var elements: [Element] = []
         while elements.count < limit, let item = try elements.isEmpty ? subscriber.next() : subscriber.nextReady() {
-            if let known = subscriber.knownLevels { throw UnknownLevel(known: known) }
+            if let level, let known = subscriber.levels, !known.contains(level) { throw UnknownLevel(known: known) }
             if case .lag(let lag) = item { onLag?(lag) }
             if let element = element(of: item) { elements.append(element) }
         }

@@ -1,5 +1,4 @@
-/// Options that a command accepts although they mean nothing beside its other options. They get a warning, and no error, because
-/// scripts may have them.
+/// Options that mean nothing beside the other options of a command.
 package struct IdleOptions: Sendable {
     package let commands: [String]
     package let options: [String]
@@ -22,8 +21,13 @@ package struct IdleOptions: Sendable {
         self.advice = advice
     }
 
-    package static let all: [IdleOptions] = [
+    /// The help says that a schedule overrides these, so they only get a warning.
+    package static let overridden: [IdleOptions] = [
         .init("beat phi-beat", "--every", with: "--schedule --cron"),
+        .init("replay", "--interval", with: "--schedule --cron"),
+    ]
+
+    package static let refused: [IdleOptions] = [
         .init("compare", "--seed", without: "--synthetic", "add --synthetic"),
         .init("detect", "--check-config", with: "--test-notify", "run them one after the other"),
         .init(
@@ -33,29 +37,30 @@ package struct IdleOptions: Sendable {
         .init(
             "record", "--control --timeout --json --server-key", without: "--on --off",
             "write 'phi record --on' for a running detector, or 'phi record --for 1h DIR'"),
-        .init("record", "--for", with: "--on --off --csv", "a detector records until 'phi record --off'"),
+        .init(
+            "record", "--for", with: "--on --off --csv",
+            "leave it out, and end the recording of a detector with 'phi record --off'"),
         .init("record", "--heartbeats --connect --roles", with: "--on --off --csv"),
-        .init("replay", "--interval", with: "--schedule"),
         .init("replay", "--timing", with: "--suggest", without: "--json"),
         .init("simulate", "--events", with: "--json"),
-        .init(
-            "status", "--json", with: "--watch", without: "--from --quorum",
-            "for a stream of JSON, use 'phi watch --json'"),
-        .init("status", "--strict", with: "--watch --from --quorum"),
+        .init("status", "--strict", with: "--watch --from --quorum", "leave out --strict"),
         .init("status", "-n", with: "--json", "select nodes with --state or --group"),
         .init("swarm", "--pause-for", without: "--pause", "say how many nodes hang, as in --pause 10"),
         .init("watch", "--jobs --exec-timeout", without: "--exec", "add --exec COMMAND"),
-        .init("watch", "--undecided-after --require-cause", with: "--cluster", "the cluster counts the votes itself"),
+        .init(
+            "watch", "--undecided-after --require-cause", with: "--cluster",
+            "leave it out, because the cluster counts the votes itself"),
         .init("watch", "--key --server-key", with: "--etcd", "use --etcd-cert-file and --etcd-key-file"),
         .init("watch", "--exec --for --from", with: "--test-notify"),
+        .init(
+            "watch", "--cluster --etcd-user --etcd-password-file --etcd-ca-file --etcd-cert-file --etcd-key-file",
+            with: "--members", "leave it out, because a detector in a cluster always lists the members of its cluster"),
     ]
 
-    package static func warnings(of command: String, arguments: [String]) -> [String] {
+    /// A sentence for each idle option among the arguments of a command.
+    package func sentences(of command: String, arguments: [String]) -> [String] {
+        guard commands.contains(command) else { return [] }
         let given = Set(arguments.optionNames)
-        return all.filter { $0.commands.contains(command) }.flatMap { $0.warnings(given: given) }
-    }
-
-    private func warnings(given: Set<String>) -> [String] {
         let cause = with.first(where: given.contains)
         guard with.isEmpty || cause != nil, given.isDisjoint(with: without) else { return [] }
         let condition = cause.map { "with \($0)" } ?? "without \(without.joined(separator: " or "))"

@@ -10,7 +10,8 @@ import Synchronization
 package struct KeyOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "File with this program's secret CURVE key, from 'phi keygen' (default: PHI_KEY).", valueName: "file"))
+            "File with this program's secret CURVE key, from 'phi keygen' (default: PHI_KEY, or the key of PHI_INVITATION or 'phi join').",
+            valueName: "file"))
     var key: String?
     @OptionGroup var servers: ServerKeyOption
     @Flag(help: "Use addresses beyond this machine without keys. The variable PHI_INSECURE=true does the same.")

@@ -13,6 +13,11 @@ package protocol CommandGuide {
     static func advice(onOption option: String) -> String?
 }
 
+/// A command that can run a job. Wrong usage must not keep the job from running, or its run from being reported.
+package protocol JobCommand {
+    var runsJob: Bool { get }
+}
+
 extension ParsableCommand {
     /// Parses the arguments, by default those of the process, and runs the command.
     ///
@@ -33,16 +38,21 @@ extension ParsableCommand {
             }
             exit(explaining: advice(onCommand: arguments.first).map { ValidationError($0) } ?? error)
         }
-        type(of: command).warnOfRepeatedOptions(in: arguments)
-        if let name = type(of: command).configuration.commandName {
-            for warning in IdleOptions.warnings(of: name, arguments: arguments) { Console.warn(warning) }
-        }
         do {
+            let mistakes = type(of: command).mistakes(in: arguments)
+            if let first = mistakes.first, (command as? any JobCommand)?.runsJob != true {
+                throw ValidationError(first)
+            }
+            for mistake in mistakes { Console.error("\(mistake) (the run counts nevertheless)") }
+            for warning in type(of: command).sentences(of: IdleOptions.overridden, on: arguments) {
+                Console.warn(warning)
+            }
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
                 try command.run()
             }
+            if !mistakes.isEmpty { throw ExitCode.validationFailure }
             LogOutput.flush()
         } catch {
             LogOutput.flush()
@@ -57,7 +67,7 @@ extension ParsableCommand {
             // errors with status 1 are ours.
             if error is ExitCode || exitCode(for: error) != .failure {
                 let type = type(of: command)
-                guard exitCode(for: error) == .validationFailure else { exit(explaining: error) }
+                guard exitCode(for: error) == .validationFailure, !(error is ExitCode) else { exit(explaining: error) }
                 // The parser knows only the last part of the command's name here.
                 var message = type.fullMessage(for: error)
                 for word in ["Usage: ", "See '"] where type != Self.self {
@@ -74,6 +84,15 @@ extension ParsableCommand {
             LogOutput.flush()
             exit(withError: ExitCode(2))
         }
+    }
+
+    /// The inputs that the parser accepts, although they cannot have their effect.
+    private static func mistakes(in arguments: [String]) -> [String] {
+        repeatedOptions(in: arguments) + sentences(of: IdleOptions.refused, on: arguments) + misspeltVariables
+    }
+
+    private static func sentences(of rules: [IdleOptions], on arguments: [String]) -> [String] {
+        rules.flatMap { $0.sentences(of: configuration.commandName ?? "", arguments: arguments) }
     }
 
     /// Nil unless the error stands for the help that `-h` has asked for.

@@ -39,6 +39,15 @@ package struct Label: Sendable {
     package var value: String
 }
 
+extension [Label] {
+    /// A sentence for each label that a later one with the same name would replace.
+    package var conflicts: [String] {
+        filter { label in last { $0.name == label.name }?.value != label.value }.map {
+            "the label \($0.name) is given twice, but takes only one value: remove --label \($0.name)=\($0.value)"
+        }
+    }
+}
+
 extension Endpoint: ExpressibleByArgument {
     public init?(argument: String) { self.init(argument.trimmedSetting) }
 }

@@ -7,7 +7,7 @@ import PhiHeartbeatFormat
 import PhiPlatform
 import PhiZeroMQ
 
-package struct BeatCommand: AsyncParsableCommand {
+package struct BeatCommand: AsyncParsableCommand, JobCommand {
     package static let configuration = CommandConfiguration(
         commandName: "beat",
         abstract: "Send heartbeats for one node, or for nodes named on standard input.",
@@ -28,7 +28,8 @@ package struct BeatCommand: AsyncParsableCommand {
             its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
             unless the program has failed. It tries to report a failure for up to two minutes. \
             If --schedule, --timezone, --every, --grace, --max-duration, or --label is invalid, \
-            the command says so, runs and reports the program without that option, and exits with status 64 in place of 0.
+            the command says so, runs and reports the program without that option, and exits with status 64 in place of 0. \
+            An option that is given twice, or a misspelt variable, does not cost the run either.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
             there is no goodbye, because the nodes may still run.
@@ -102,6 +103,8 @@ package struct BeatCommand: AsyncParsableCommand {
         help: ArgumentHelp("After --: a program and its arguments, to run without a shell.", valueName: "program"))
     var arguments: [String] = []
 
+    package var runsJob: Bool { once }
+
     package func validate() throws {
         if invalidInvitation != nil { return try validateProgram() }
         _ = try naming.group
@@ -123,7 +126,7 @@ package struct BeatCommand: AsyncParsableCommand {
         if !once, let problem = descriptionProblems.first { throw ValidationError(problem) }
     }
 
-    /// What is wrong with the interval and the labels. For a job, that must not cost the run.
+    /// What is wrong with the times and the labels. For a job, that must not cost the run.
     private var descriptionProblems: [String] {
         var problems: [String] = []
         func check<Value>(_ text: String, of option: String, _ parse: (String) throws -> Value) {
@@ -133,8 +136,14 @@ package struct BeatCommand: AsyncParsableCommand {
         }
         if let everyText { check(everyText, of: "--every <duration>", Parsing.duration) }
         for text in labelTexts { check(text, of: "--label <name=value>", Parsing.label) }
+        if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
+            problems.append("--every is longer than a year: leave it out, and detectors learn the interval")
+        }
+        if once, program == nil, time != nil {
+            problems.append("--for has no effect with --once and without a program: name the program after --")
+        }
         do { _ = try announcement } catch { problems.append("\(error)") }
-        return problems
+        return problems + label.conflicts
     }
     private func validateProgram() throws {
         // An empty variable in a script must not give a node that is healthy without its program.
@@ -182,11 +191,9 @@ package struct BeatCommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
-            Console.note(
-                "--every is longer than a year: a detector ignores it, and learns the interval from the heartbeats")
+        for label in label where label.value.contains(",") && label.value.contains("=") {
+            Console.warn("the label \(label.name) has the value '\(label.value)': for several labels, repeat --label")
         }
-        warnOfIdleValues()
         if let error = invalidInvitation, let program {
             let status = await run(program, under: try Supervisor()) { _ in }
             Console.error("the run is not reported: \(error)")
@@ -219,18 +226,6 @@ package struct BeatCommand: AsyncParsableCommand {
             )
         }
         if status != 0 { throw ExitCode(status) }
-    }
-
-    private func warnOfIdleValues() {
-        if once, program == nil, time != nil {
-            Console.warn("--for has no effect with --once and without a program: name the program after --")
-        }
-        for label in label where label.value.contains(",") && label.value.contains("=") {
-            Console.warn("the label \(label.name) has the value '\(label.value)': for several labels, repeat --label")
-        }
-        if Set(label.map(\.name)).count < label.count {
-            Console.warn("a label is given twice, and only its last value counts")
-        }
     }
 
     /// A run that was stopped has not done its work.

@@ -29,6 +29,8 @@ package final class FeedView: Sendable {
         var liveEpoch: UInt64?
         /// Why the feed was interrupted since it was last up to date.
         var problems = ReportedProblems()
+        /// The levels of the filter that the source lacks; nil until it has named its levels.
+        var missingLevels: Set<String>?
     }
 
     package init(
@@ -118,13 +120,33 @@ package final class FeedView: Sendable {
             hooks?.commands.forgetEvents()
         case .trouble(let trouble):
             // Before the first connection, the watcher's own time limit applies.
-            if isConnected { hooks?.alarm.note(canJudge: trouble == nil) }
+            if isConnected { hooks?.alarm.note(canJudge: trouble == nil && hasAllLevels) }
         case .moved:
             Console.note(
                 "another detector has taken over; its verdicts follow, but notices and short suspicions may be missing")
         case .repeated(let message): hooks?.recall(message)
-        case .definition, .silentCarriers: break
+        case .definition(let levels, _), .levels(let levels): check(against: levels)
+        case .silentCarriers: break
         }
+    }
+
+    private var hasAllLevels: Bool { state.withLock { $0.missingLevels?.isEmpty ?? true } }
+
+    /// A level that is missing at first is the user's mistake, and ends the watcher. One that is lost later may come back, and the
+    /// other levels still work.
+    private func check(against levels: [String]) {
+        let missing = filter.levels.subtracting(levels)
+        guard let before = state.withLock({ exchange(&$0.missingLevels, with: missing) }) else {
+            guard let level = missing.min() else { return }
+            state.withLock { $0.isOver = true }
+            return onError(ControlError(unknownLevel: level, among: levels))
+        }
+        for level in missing.subtracting(before).sorted() {
+            Console.warn(
+                "the level \(level) is gone, so none of its events will come: give the detector that level again, "
+                    + "or watch one of \(levels.joined(separator: ", "))")
+        }
+        for level in before.subtracting(missing).sorted() { Console.note("the level \(level) is back") }
     }
 
     /// Why a watcher that must miss no event cannot go on.

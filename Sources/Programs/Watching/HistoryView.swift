@@ -13,14 +13,19 @@ package struct HistoryView {
         self.text = text
     }
 
-    package func show(_ page: HistoryAnswer<JSONValue>) throws {
-        for entry in page.entries where admits(entry) { try print(entry) }
+    /// - Returns: How many entries it has printed.
+    package func show(_ page: HistoryAnswer<JSONValue>) throws -> Int {
+        let entries = page.entries.filter(admits)
+        for entry in entries { try print(entry) }
+        return entries.count
     }
 
-    /// A summary of first heartbeats stands for transitions, and has no labels.
+    /// A summary of first heartbeats stands for transitions, and has no labels and no level.
     private func admits(_ entry: HistoryAnswer<JSONValue>.Entry) -> Bool {
         if filter == EventFilter() { return true }
-        guard entry.event != nil else { return filter.nodes == NodeSelection() && filter.kinds.contains(.transition) }
+        guard entry.event != nil else {
+            return filter.nodes == NodeSelection() && filter.levels.isEmpty && filter.kinds.contains(.transition)
+        }
         guard let message = message(of: entry) else { return false }
         // The notice of an incident has no labels of its own. Those that all its nodes share count instead.
         guard case .notice(var notice) = message, let incident = notice.incident else { return filter.admits(message) }

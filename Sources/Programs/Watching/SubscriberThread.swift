@@ -19,12 +19,14 @@ package final class SubscriberThread: Sendable {
 
     /// - Parameters:
     ///   - onState: If given, it receives the present state before the first item.
+    ///   - onLevels: If given, it learns the detector's levels before the first event, and then at least once a second.
     ///   - onJudging: Learns at least once a second whether the detector can judge.
     package convenience init(
         events: Endpoint, control: Endpoint, others: [FeedEndpoints] = [], from start: PhiEvents.Start,
         after cursor: EventCursor? = nil,
         states: WantedStates = .all, startingOverAfterGaps: Bool = false,
         onState: (@Sendable (EventMessage) -> Void)? = nil,
+        onLevels: (@Sendable ([String]) -> Void)? = nil,
         onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
@@ -32,6 +34,7 @@ package final class SubscriberThread: Sendable {
         @Sendable func next(of subscriber: inout FeedSubscriber) throws -> FeedSubscriber.Item? {
             while true {
                 let item = try subscriber.next(timeout: .seconds(1))
+                if let levels = subscriber.levels { onLevels?(levels) }
                 onJudging(subscriber.detectorCanJudge)
                 if item != nil || subscriber.isStopped { return item }
             }
@@ -39,7 +42,7 @@ package final class SubscriberThread: Sendable {
         try self.init(
             FeedSubscriber(
                 events: events, control: control, others: others, from: start, after: cursor, states: states,
-                startingOverAfterGaps: startingOverAfterGaps,
+                startingOverAfterGaps: startingOverAfterGaps, waitsForLevels: onLevels != nil,
                 wakeUp: wakeUp), wakeUp
         ) { subscriber in
             if let onState {
@@ -60,14 +63,19 @@ package final class SubscriberThread: Sendable {
         }
     }
 
+    /// - Parameter onLevels: Learns the levels of the quorum before each element, once they are known.
     package convenience init(
-        _ quorum: Quorum, skipsState: Bool, onElement: @escaping @Sendable (QuorumEvents.Element) -> Void
+        _ quorum: Quorum, skipsState: Bool, onLevels: (@Sendable ([String]) -> Void)? = nil,
+        onElement: @escaping @Sendable (QuorumEvents.Element) -> Void
     )
         throws
     {
         let wakeUp = try WakeUp()
-        try self.init(QuorumSubscriber(quorum, skipsState: skipsState, wakeUp: wakeUp), wakeUp) {
-            while let element = try $0.next() { onElement(element) }
+        try self.init(QuorumSubscriber(quorum, skipsState: skipsState, wakeUp: wakeUp), wakeUp) { subscriber in
+            while let element = try subscriber.next() {
+                if let onLevels, let levels = subscriber.levels { onLevels(levels) }
+                onElement(element)
+            }
         }
     }
 

@@ -40,6 +40,9 @@ package enum VerdictFeed: Sendable {
         case silentCarriers([Carrier])
         /// The levels and the id of a cluster. They come before its events.
         case definition(levels: [String], id: String)
+        /// The levels of a detector or a quorum, sorted by name, if `Start.printed` names any. They come before the first
+        /// transition, and then again and again.
+        case levels([String])
     }
 
     /// Where a subscription begins.
@@ -59,6 +62,13 @@ package enum VerdictFeed: Sendable {
         package var others: [FeedEndpoints] = []
 
         package init() {}
+
+        fileprivate func reportOfLevels(to deliver: @escaping @Sendable (Item) -> Void) -> (
+            @Sendable ([String]) -> Void
+        )? {
+            guard printed?.levels.isEmpty == false else { return nil }
+            return { deliver(.levels($0)) }
+        }
     }
 
     package init(_ quorum: Quorum, isVoting: Bool, cluster: (String, EtcdAccess)?) {
@@ -114,7 +124,9 @@ package enum VerdictFeed: Sendable {
         case .detector(let detector): return try open(detector, from: start, deliver: deliver)
         case .quorum(var quorum):
             quorum.forgetsLostNodes = start.mirrorsState
-            return try SubscriberThread(quorum, skipsState: start.position == .now) { element in
+            return try SubscriberThread(
+                quorum, skipsState: start.position == .now, onLevels: start.reportOfLevels(to: deliver)
+            ) { element in
                 switch element {
                 case .live(let epoch, let sequence): deliver(.live(epoch: epoch, sequence: sequence))
                 case .event(let event):
@@ -156,7 +168,7 @@ package enum VerdictFeed: Sendable {
             events: detector.events, control: detector.control, others: start.others, from: start.position,
             after: start.cursor,
             states: start.printed?.wantedStates ?? .all, startingOverAfterGaps: start.mirrorsState,
-            onState: start.onState,
+            onState: start.onState, onLevels: start.reportOfLevels(to: deliver),
             onJudging: { [name] in deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
             onItem: { item in
                 switch item {

@@ -6,7 +6,7 @@ import PhiNodeCommands
 
 /// `phi beat` as a small program for nodes: without SQLite, YAML, and HTTP.
 @main
-struct PhiBeat: AsyncParsableCommand {
+struct PhiBeat: AsyncParsableCommand, JobCommand {
     static let configuration = CommandConfiguration(
         commandName: "phi-beat", abstract: BeatCommand.configuration.abstract,
         discussion: "'phi-beat join TOKEN' connects this machine to a detector, as 'phi join' does.\n\n"
@@ -14,6 +14,8 @@ struct PhiBeat: AsyncParsableCommand {
         version: ProgramVersion.current)
 
     @OptionGroup var beat: BeatCommand
+
+    var runsJob: Bool { beat.runsJob }
 
     func run() async throws { try await beat.run() }
 

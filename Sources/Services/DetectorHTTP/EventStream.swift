@@ -41,6 +41,7 @@ struct StreamOptions: Sendable {
         if let unknown = filter.levels.subtracting(levels).min() {
             throw ControlError(unknown: "level", unknown, expected: levels)
         }
+        if let contradiction = filter.contradiction { throw ControlError(.malformed, contradiction) }
         (tail, self.lastID) = (try query.number("tail"), lastID)
         wantsCluster = try query.text("scope").map { try ScopeName($0, as: "scope") } == .cluster
         let followed = try query.text("follow").map { [Broadcasts.Source.node(try NodeIdentity(writtenAs: $0))] } ?? []

@@ -61,7 +61,7 @@ def test_all_commands_select_alike(bed, monkeypatch):
         assert "no node matches" not in site.phi(f"tune --what-if=timeout=2h {form}").stderr, form
         site.phi(f"tune timeout=2h {form}")
         assert numbers([name for name in NODES if site.client.tune(node=name)["levels"][0]["policy"] == "timeout=2h"]) == selected, form
-        assert site.phi(f"tune {form}").returncode == site.phi(f"tune --unset suspect {form}").returncode == 0, form
+        assert site.phi(f"tune --json {form}").returncode == site.phi(f"tune --unset suspect {form}").returncode == 0, form
         site.phi(f"pause --for=1h {form}")
         assert site.nodes(state="paused") == selected, form
         assert numbers(site.phi(f"history {form}").stdout) == selected, form
@@ -119,9 +119,9 @@ def test_only_problems_of_the_selected_nodes_fail_the_status(bed, monkeypatch):
     assert site.phi("forget --state=down").returncode == 0 and site.nodes() == "123"
 
 
-@pytest.mark.parametrize(("options", "warns"), [("--for=1h --for 2h", True), ("--for=1h --node=n2 --node=n3", False)])
-def test_a_repeated_option_that_cannot_add_up_gets_a_warning(bed, monkeypatch, options, warns):
-    assert ("only the last one counts" in Site(bed, monkeypatch).phi(f"pause n1 {options}").stderr) == warns
+@pytest.mark.parametrize(("options", "status"), [("--for=1h --for 2h", 64), ("--for=1h --node=n2 --node=n3", 0)])
+def test_a_repeated_option_that_cannot_add_up_is_refused(bed, monkeypatch, options, status):
+    assert Site(bed, monkeypatch).phi(f"pause n1 {options}").returncode == status
 
 
 def test_a_replay_names_its_dead_and_shows_dropped_rows(bed):

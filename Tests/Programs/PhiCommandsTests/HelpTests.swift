@@ -35,14 +35,16 @@ import Testing
         }
     }
 
-    @Test(arguments: IdleOptions.all) func `warns of an option exactly where it is idle`(rule: IdleOptions) throws {
+    @Test(arguments: IdleOptions.refused + IdleOptions.overridden)
+    func `names an option exactly where it is idle`(rule: IdleOptions) throws {
         let command = rule.commands[0]
         try expectOptions(rule.options + rule.with + rule.without, of: command)
         for option in rule.options {
             let idle = ["\(option)=1"] + rule.with.prefix(1)
-            #expect(IdleOptions.warnings(of: command, arguments: idle).contains { $0.hasPrefix(option) })
-            #expect(IdleOptions.warnings(of: command, arguments: [option] + rule.without.prefix(1)).isEmpty)
-            #expect(IdleOptions.warnings(of: command, arguments: ["--"] + idle).isEmpty)
+            #expect(rule.sentences(of: command, arguments: idle).contains { $0.hasPrefix(option) })
+            #expect(rule.sentences(of: command, arguments: [option] + rule.without.prefix(1)).isEmpty)
+            #expect(rule.sentences(of: command, arguments: ["--"] + idle).isEmpty)
+            #expect(rule.sentences(of: "demo", arguments: idle).isEmpty)
         }
     }
 

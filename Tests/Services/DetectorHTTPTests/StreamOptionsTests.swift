@@ -18,7 +18,7 @@ import Testing
 
     @Test(arguments: [
         "tail=-1", "tail=1&tail=2", "group", "group=%", "group=%c3", "view=all", "follow=a", "kind=x", "node=//", "x=1",
-        "keep=true", "view=members&keep=yes",
+        "keep=true", "view=members&keep=yes", "kind=notice&to=suspected",
     ])
     func `is refused with an invalid parameter`(query: String) {
         #expect(throws: (any Error).self) { try StreamOptions(Parameters(of: "/?" + query), lastID: nil, levels: []) }

@@ -62,6 +62,7 @@ package struct QuorumSubscriber: ~Copyable {
     }
     private var loop: EventLoop
     private let sources: [Source]
+    private let required: Int
     private var tally: QuorumTally
     private var ready: ArraySlice<QuorumEvents.Element> = []
 
@@ -74,8 +75,16 @@ package struct QuorumSubscriber: ~Copyable {
                 try FeedSubscriber(events: $0.events, control: $0.control, startingOverAfterGaps: true, wakeUp: wakeUp))
         }
         (self.tally, self.sources) = (tally, sources)
+        required = quorum.required
         loop = EventLoop(until: wakeUp)
         for source in sources { source.subscriber.add(to: &loop) }
+    }
+
+    /// The levels that enough detectors have for a verdict, sorted; nil until so many have named theirs.
+    package var levels: [String]? {
+        let lists = sources.compactMap { $0.subscriber.levels }
+        guard lists.count >= required else { return nil }
+        return Set(lists.joined()).filter { level in lists.count { $0.contains(level) } >= required }.sorted()
     }
 
     /// Waits for the next element; nil if `wakeUp` was signalled.

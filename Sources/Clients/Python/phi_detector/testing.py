@@ -46,7 +46,7 @@ class Detector:
     """
 
     def __init__(self, *options: str, timeout: float | None = None, program: str | os.PathLike[str] | None = None) -> None:
-        self._command = [_find_program(program), "detect", "--http=off"]
+        self._command = [_find_program(program), "detect"]
         self._resources = contextlib.ExitStack()
         self._release = weakref.finalize(self, self._resources.close)
         self._folder = Path(self._resources.enter_context(tempfile.TemporaryDirectory(prefix="phi-")))
@@ -57,7 +57,10 @@ class Detector:
         self.environment = {
             "PHI_HEARTBEATS": self.heartbeats, "PHI_EVENTS": self.events, "PHI_CONTROL": self.control, "PHI_INVITATION": "none", "PHI_KEY": "none"}
         self.client = Client(self.control, timeout=_START_TIMEOUT, key="none")
-        self._command += [f"--heartbeats={self.heartbeats}", f"--events={self.events}", f"--control={self.control}", f"--state={self._folder}/state"]
+        self._command += [f"--heartbeats={self.heartbeats}", f"--events={self.events}", f"--control={self.control}"]
+        given = {option.partition("=")[0] for option in options}
+        defaults = {"--http": "off", "--state": f"{self._folder}/state"}
+        self._command += [f"{name}={value}" for name, value in defaults.items() if name not in given]
         if timeout is not None:
             self._command += [f"--level=suspect=timeout={timeout:f}s", f"--level=evict=timeout={10 * timeout:f}s"]
         self._command += options

@@ -396,6 +396,10 @@ extension ControlError {
         let choice = expected.isEmpty ? "none" : "one of \(expected.joined(separator: ", "))"
         self.init(.malformed, "unknown \(what) \"\(text.escapingControls)\": expected \(choice)")
     }
+
+    package init(unknownLevel name: String, among levels: [String]) {
+        self.init(.unknownLevel, ControlError(unknown: "level", name, expected: levels).message)
+    }
 }
 
 extension RawRepresentable<String> where Self: CaseIterable {

@@ -25,6 +25,15 @@ package struct EventFilter: Hashable, Sendable {
         return states.isEmpty && admitsTransitions ? .all : WantedStates(states.union([.suspected]))
     }
 
+    /// Why a kind that it names can never pass; nil if each can.
+    package var contradiction: String? {
+        guard !levels.isEmpty || !from.isEmpty || !to.isEmpty,
+            let kind = kinds.subtracting([.transition]).map(\.rawValue).min()
+        else { return nil }
+        return "events of the kind \(kind) have no level and no verdict, so none would match: "
+            + "leave out that kind, or the filters by level and verdict"
+    }
+
     package func admits(_ message: EventMessage) -> Bool {
         let hasKind = kinds.isEmpty || kinds.contains(message.kind) || kinds.contains(.incident) && message.isOfIncident
         guard hasKind, concerns(message) else { return false }

@@ -40,6 +40,9 @@ struct SimulateGossipCommand: ParsableCommand {
             throw ValidationError(
                 "invalid number of detectors \(detectors ?? 0): expected 1 to \(agents), the number of agents")
         }
+        guard detectors == nil || table == .spread else {
+            throw ValidationError("--detectors has an effect only on the table spread: leave it out")
+        }
         guard (1000...1_000_000_000).contains(maxBytes) else {
             throw ValidationError("invalid limit \(maxBytes): expected 1000 to 1000000000 bytes per second")
         }

@@ -24,7 +24,7 @@ struct ForgetCommand: ParsableCommand {
     @OptionGroup var service: RequestOptions
 
     func run() throws {
-        service.warnOfLongTimeout("to remove nodes by their age, use 'phi detect --retention'")
+        try service.refuseLongTimeout("to remove nodes by their age, use 'phi detect --retention'")
         let targets = state.isEmpty ? try nodes.all.targets(at: service) : try nodesInState().map(NodeTarget.node)
         try service.answer(targets, DetectorRequest.forget) { (answer: ForgetAnswer) in
             if answer.sending == true { Self.warnOfReturn("\(answer.node) still sends") }

@@ -47,6 +47,8 @@ struct HistoryCommand: ParsableCommand {
         if availability, !kinds.selected.isEmpty {
             throw ValidationError("--kind cannot be combined with --availability")
         }
+        let filter = EventFilter(levels: level.map { [$0] } ?? [], kinds: kinds.selected)
+        if let contradiction = filter.contradiction { throw ValidationError(contradiction) }
     }
 
     func request(at now: Timestamp) throws -> HistoryRequest {
@@ -58,38 +60,45 @@ struct HistoryCommand: ParsableCommand {
     }
 
     func run() throws {
-        service.warnOfLongTimeout("for a period, use --since")
+        try service.refuseLongTimeout("for a period, use --since")
         var client = try service.makeClient()
         var request = try request(at: .now)
         if availability { return try printAvailability(of: request, from: &client) }
+        do {
+            if try !printEvents(of: request, from: &client), !request.nodes.selectsAll {
+                Console.note("there are no events of \(request.nodes) in this time")
+                if let name = request.nodes.bareName { service.warnIfGroup(name) }
+            }
+        } catch let error as ControlError where error.code == .unknownLevel {
+            // The history may have events of a level that the detector had before a restart.
+            request.level = nil
+            guard try printEvents(of: request, from: &client) else { throw error }
+        }
+    }
+
+    /// - Returns: Whether there were any.
+    private func printEvents(of request: HistoryRequest, from client: inout ControlClient) throws -> Bool {
+        var request = request
         // The detector applies the rest of the selection.
         let filter = EventFilter(
-            nodes: NodeSelection(labels: request.nodes.labels), kinds: kinds.selected)
+            levels: level.map { [$0] } ?? [], nodes: NodeSelection(labels: request.nodes.labels), kinds: kinds.selected)
         let view = HistoryView(filter: filter, text: service.json ? nil : EventText(times: times.text()))
         var isMemoryOnly = false
-        var hasEntries = false
+        var count = 0
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(
                 ControlFrame(.history(request)), within: service.timeout ?? .seconds(30))
             isMemoryOnly = answer.isMemoryOnly
-            hasEntries = hasEntries || !answer.entries.isEmpty
-            try view.show(answer)
+            count += try view.show(answer)
             guard let next = answer.next else { break }
             (request.from, request.cursor) = (next.from, next.cursor)
-        }
-        if !hasEntries, !request.nodes.selectsAll {
-            Console.note("there are no events of \(request.nodes) in this time")
-            if let name = request.nodes.bareName { service.warnIfGroup(name) }
-        }
-        if !hasEntries, let level, let status = try? client.status(within: .seconds(3)) {
-            let levels = status.levels.map(\.name)
-            if !levels.contains(level) { Console.warn(ControlError(unknown: "level", level, expected: levels).message) }
         }
         if isMemoryOnly {
             Console.note(
                 "the detector runs without --state, or its state store does not work, so these are only its last events"
             )
         }
+        return count > 0
     }
 
     private func printAvailability(of events: HistoryRequest, from client: inout ControlClient) throws {

@@ -38,7 +38,7 @@ struct IncidentsCommand: ParsableCommand {
     }
 
     func run() throws {
-        service.warnOfLongTimeout("for a period, use --since")
+        try service.refuseLongTimeout("for a period, use --since")
         if let name = try nodes.selection.bareName { service.warnIfGroup(name) }
         var client = try service.makeClient()
         let timeout = service.timeout ?? .seconds(10)

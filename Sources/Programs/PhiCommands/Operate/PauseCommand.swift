@@ -100,7 +100,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     func run() throws {
-        service.warnOfLongTimeout("for the length of the pause, use --for")
+        try service.refuseLongTimeout("for the length of the pause, use --for")
         if list { return try printList() }
         let (times, now) = (times.text(), Timestamp.now)
         try service.answer(nodes.all.targets(at: service)) {

@@ -19,7 +19,7 @@ struct ResumeCommand: ParsableCommand {
     @OptionGroup var service: RequestOptions
 
     func run() throws {
-        service.warnOfLongTimeout("to end a pause later, use 'phi pause --for'")
+        try service.refuseLongTimeout("to end a pause later, use 'phi pause --for'")
         try service.answer(nodes.all.targets(at: service), DetectorRequest.resume) { (answer: ResumeAnswer) in
             answer.wasPaused ? "\(answer.node) is watched again" : "\(answer.node) was not paused; it is watched"
         } forSelection: {

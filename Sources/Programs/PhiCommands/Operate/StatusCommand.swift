@@ -50,7 +50,7 @@ struct StatusCommand: AsyncParsableCommand {
     @Flag(help: "Print the status again every two seconds, until you stop the command.")
     var watch = false
     @OptionGroup var times: TimeOptions
-    @Flag(help: "Print one JSON object.")
+    @Flag(help: "Print one JSON object; with --watch, one per line.")
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
@@ -88,22 +88,23 @@ struct StatusCommand: AsyncParsableCommand {
         var client = try ControlClient(anyOf: detectors.controls(with: keys))
         while watch {
             do {
-                let lines = lines(try report(from: &client, in: state))
-                if Console.isTerminal { Console.clear() }
-                for line in lines { Console.print(line) }
+                try print(report(from: &client, in: state))
             } catch let error as NoAnswer {
                 Console.note("\(error)")
             }
             try await Task.sleep(for: .seconds(2))
         }
         let report = try report(from: &client, in: state)
-        if json {
-            Console.print(try WireJSON.encode(report))
-        } else {
-            for line in lines(report) { Console.print(line) }
-        }
+        try print(report)
         if report.lacksSelection { throw try noMatch() }
         if needsAttention(report) { throw ExitCode(1) }
+    }
+
+    private func print(_ report: Report) throws {
+        if json { return Console.print(try WireJSON.encode(report)) }
+        let lines = lines(report)
+        if watch, Console.isTerminal { Console.clear() }
+        for line in lines { Console.print(line) }
     }
 
     private func compare(_ quorum: Quorum) async throws {
@@ -115,10 +116,10 @@ struct StatusCommand: AsyncParsableCommand {
                 }
             }
             let table = OpinionTable(of: quorum, reports)
-            if watch, Console.isTerminal { Console.clear() }
             if json {
-                Console.print(try WireJSON.encode(["detectors": table.detectors]))
+                Console.print(try WireJSON.encode(["detectors": table.detectors(withNodesIn: state)]))
             } else {
+                if watch, Console.isTerminal { Console.clear() }
                 for line in table.lines(listsAll: all || !nodes.all.node.isEmpty, states: state, limit: limit) {
                     Console.print(line)
                 }

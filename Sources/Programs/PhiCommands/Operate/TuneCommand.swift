@@ -106,6 +106,12 @@ struct TuneCommand: ParsableCommand {
             throw ValidationError(
                 "a level needs its policy, as in \(level)=timeout=5s; for a node, write --node \(level)")
         }
+        if try setting == nil, unset == nil, !suggest, !yaml, !service.json, let timeout = service.timeout {
+            let meant = "timeout=\(TimeoutBound.time(timeout.nanoseconds))"
+            throw ValidationError(
+                "--timeout only limits the wait for the detector's answer: to set a timeout, write \(meant) in its place; "
+                    + "to show the timeouts, leave it out")
+        }
         _ = try nodes.selection
     }
 
@@ -131,13 +137,6 @@ struct TuneCommand: ParsableCommand {
             try changeOrShow(scope, removal)
         } else {
             try changeOrShow(each: nodes.scopes(at: service), removal)
-        }
-        if try setting == nil, unset == nil, !suggest, !service.json, let timeout = service.timeout {
-            let meant = "timeout=\(TimeoutBound.time(timeout.nanoseconds))"
-            let advice = scope.map { "run: phi tune \(meant)\($0.options)" } ?? "write \(meant) in its place"
-            Console.warn(
-                "nothing is set, because --timeout only limits the wait for the detector's answer. To set a timeout, \(advice)"
-            )
         }
     }
 

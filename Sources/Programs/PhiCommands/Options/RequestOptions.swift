@@ -27,9 +27,9 @@ struct RequestOptions: ParsableArguments {
     private static let longestRequest: Duration = .seconds(600)
 
     /// - Parameter advice: What to write instead.
-    func warnOfLongTimeout(_ advice: String) {
+    func refuseLongTimeout(_ advice: String) throws {
         guard let timeout, timeout > Self.longestRequest else { return }
-        Console.warn("--timeout only limits the wait for the detector's answer: \(advice)")
+        throw ValidationError("--timeout only limits the wait for the detector's answer, to 10m at most: \(advice)")
     }
 
     /// An invitation to a cluster has several.

@@ -39,6 +39,9 @@ struct ServiceOptions: ParsableArguments {
 
     func validate() throws {
         try validateSettings()
+        if Set(probe).count > 1, !probe.contains(where: { $0.contains("://") }) {
+            throw ValidationError("--probe takes several URLs, but only one file: put all targets into one file")
+        }
         if let profile = try profile.map(ProfileOption.init(parsing:)), let detector {
             try profile.validate(for: DetectorSpec(written: detector))
         }

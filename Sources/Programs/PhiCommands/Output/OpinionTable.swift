@@ -39,6 +39,17 @@ struct OpinionTable {
         }.sorted { ($1.suspicions, $0.name) < ($0.suspicions, $1.name) }
     }
 
+    /// Each detector with the nodes that it has in one of these states at any level; with all nodes if there is no state.
+    func detectors(withNodesIn states: [NodeStatus.State]) -> [Entry] {
+        guard !states.isEmpty else { return detectors }
+        let names = Set(states.map(\.rawValue))
+        return detectors.map { entry in
+            var entry = entry
+            entry.nodes?.removeAll { node in !node.levels.values.contains { names.contains($0.state) } }
+            return entry
+        }
+    }
+
     private var answering: Int { detectors.count { $0.error == nil } }
 
     /// Nil unless most nodes can get no verdict, although all detectors answer.

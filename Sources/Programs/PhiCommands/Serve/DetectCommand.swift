@@ -44,7 +44,7 @@ struct DetectCommand: AsyncParsableCommand {
     var testNotify = false
 
     /// systemd sets MAINPID for a reload, and hides the credentials of the service from its commands.
-    private var isCheckBeforeReload: Bool { checkConfig && !testNotify && environmentValue("MAINPID") != nil }
+    private var isCheckBeforeReload: Bool { checkConfig && environmentValue("MAINPID") != nil }
 
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
@@ -52,9 +52,12 @@ struct DetectCommand: AsyncParsableCommand {
                 adding: invited.settings + cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
         }
         let effective = try InvalidConfiguration.reported(read)
-        if try effective.configuration.cluster.name == nil && !(cluster.settings + member.settings).isEmpty {
-            Console.warn(
-                "the options of a cluster have no effect on a single detector: add --cluster NAME and --etcd URL")
+        // '--cluster none' has an effect: it switches a configured cluster off.
+        if effective.configuration.cluster.name == nil,
+            let option = try (cluster.settings + member.settings).first(where: { $0.name != "--cluster" })
+        {
+            throw ValidationError(
+                "\(option.name) has no effect on a single detector: add --cluster NAME and --etcd URL, or leave it out")
         }
         let levels = effective.configuration.levels
         // Programs read the log of a service, so only a terminal gets this warning.
@@ -71,9 +74,6 @@ struct DetectCommand: AsyncParsableCommand {
             let scope = configuration.incidents.scope ?? Machine.name
             return try configuration.notify.sendTests(
                 from: configuration.externalURL.origin(scope: scope, servingAt: configuration.http?.description))
-        }
-        if case .file = effective.configuration.probe, options.probe.count > 1 {
-            Console.note("phi: --probe is given \(options.probe.count) times, and only the last one counts")
         }
         let targets = try InvalidConfiguration.reported { try effective.configuration.readProbes() }
         if checkConfig {

@@ -64,6 +64,10 @@ struct GossipCommand: AsyncParsableCommand {
     @OptionGroup var confirmation: ConfirmOption
     @OptionGroup var options: ServiceOptions
 
+    func validate() throws {
+        if let conflict = label.conflicts.first { throw ValidationError(conflict) }
+    }
+
     private var gossip: GossipConfiguration {
         get throws {
             let announcement = try Parsing.explained {

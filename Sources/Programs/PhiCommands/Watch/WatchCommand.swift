@@ -51,7 +51,9 @@ struct WatchCommand: AsyncParsableCommand {
             With --notify, it finds incidents in those verdicts and sends them to receivers, as 'phi detect' does. A detector \
             that it cannot reach is an incident too, and does not end it. SIGHUP makes it read the file again.
 
-            The exit status is 1 if a command failed after all its retries. It is 2 if no detector was reached.
+            The exit status is 1 if a command failed after all its retries. It is 2 if no detector was reached, \
+            or if the detector lacks a level of --level. If it loses such a level later, the watcher says so and goes on, and the detector \
+            counts as unable to judge.
 
             Examples:
             phi watch --json | jq 'select(.to == "suspected") | .node'
@@ -183,6 +185,20 @@ struct WatchCommand: AsyncParsableCommand {
         if command == nil, let option = needsCommand.first(where: \.1)?.0 {
             throw ValidationError("\(option) is about commands: add --exec with the command to run for each event")
         }
+        if format.json, format.output == .text {
+            throw ValidationError("--json and --output text cannot be combined: use one of them")
+        }
+        try validateFilter()
+    }
+
+    private func validateFilter() throws {
+        let filter = try filter
+        if let contradiction = filter.contradiction { throw ValidationError(contradiction) }
+        if !notify.receivers.isEmpty, command == nil, filter != EventFilter() {
+            throw ValidationError(
+                "the filters have no effect on the alerts of --notify: select nodes at the receiver, as in '{slack: URL, group: db}', "
+                    + "and set the level as incidents.level in a file")
+        }
     }
 
     private func validateForMembers() throws {
@@ -205,26 +221,14 @@ struct WatchCommand: AsyncParsableCommand {
 
     private var filter: EventFilter {
         get throws {
-            var options = nodes.all
-            // Until version 0.2, --node was the beginning of a name.
-            for (index, text) in nodes.options.node.enumerated()
-            where !text.contains("/") && NameList([text]).onlyName != nil {
-                options.node[index] += "*"
-                Console.note(
-                    "--node \(text) matches all names that begin with it; write '\(text)*', "
-                        + "because the next version will match only this name")
-            }
-            return EventFilter(
-                levels: Set(level), nodes: try options.selection, kinds: kinds.selected, from: Set(fromState),
-                to: Set(to))
+            EventFilter(
+                levels: Set(level), nodes: try nodes.selection, kinds: kinds.selected, from: Set(fromState), to: Set(to)
+            )
         }
     }
 
     func run() async throws {
         guard members else { return try await watchEvents() }
-        if cluster.cluster != nil {
-            Console.note("--cluster is ignored: a detector in a cluster always lists the members of its cluster")
-        }
         let watch = MemberWatch(
             membership: Membership(of: try nodes.selection, level: level.first),
             detectors: try detectors.controls(with: keys),
@@ -236,11 +240,6 @@ struct WatchCommand: AsyncParsableCommand {
         if notify.testNotify, let file = try InvalidConfiguration.reported(notify.read) {
             return try file.receivers.sendTests(
                 from: .init(scope: file.incidents.scope ?? Machine.name, page: file.page))
-        }
-        if !notify.receivers.isEmpty, command == nil, try filter != EventFilter() {
-            Console.warn(
-                "the filters have no effect on the alerts of --notify: select nodes at the receiver, as in '{slack: URL, group: db}'"
-            )
         }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || !notify.receivers.isEmpty { Console.neverBlock() }

@@ -341,7 +341,7 @@ struct EventPublisher: ~Copyable {
                 try cluster?.journal.requireVerdicts()
                 members.scope = cluster?.link.status.scope
                 try members.add(query, rights: received.sender?.rights, sink: received.sink, log: verdicts)
-            case .history(let request): answer(request, to: received.sink)
+            case .history(let request): answer(try request.checked(against: levels), to: received.sink)
             case .incidents: try incidents.link.request(to: received.sink, through: links.publisher)
             case .pastIncidents(let cursor, let limit):
                 try incidents.link.request(before: cursor, limit: limit, to: received.sink, through: links.publisher)

@@ -109,6 +109,13 @@ struct HistoryPage {
 }
 
 extension HistoryRequest {
+    /// - Throws: If it names a level that is none of these.
+    func checked(against levels: [Level]) throws(ControlError) -> HistoryRequest {
+        let names = levels.map(\.name)
+        if let level, !names.contains(level) { throw ControlError(unknownLevel: level, among: names) }
+        return self
+    }
+
     /// Leaves out what is older than `limits.history`. The log keeps some such events for subscribers.
     func limited(by writer: StoreWriter?, at time: Int64) -> HistoryRequest {
         guard let age = writer?.store?.historyBounds.age else { return self }

@@ -59,7 +59,7 @@ struct MemberRequests {
     private func prefixes(of query: MembersQuery, visibleWith rights: Rights?) throws(ControlError) -> [[UInt8]] {
         let name = query.level ?? levels[0]
         guard let level = levels.first(where: { $0 == name }) else {
-            throw ControlError(.unknownLevel, ControlError(unknown: "level", name, expected: levels).message)
+            throw ControlError(unknownLevel: name, among: levels)
         }
         let ofLevel = Array("\(FeedTopic.prefix)\(level)/".utf8)
         let wanted = ofLevel + (query.group.map { "\($0)/" } ?? "").utf8

@@ -163,9 +163,9 @@ def test_an_option_needs_no_file(run):
         until("its first probe", lambda host=host: explain(detector, f"probes/{host}:{port}").get("target") == f"tcp://{host}:{port}")
 
 
-@pytest.mark.parametrize(("values", "warns"), [(["a.yaml", "b.yaml"], True), (["tcp://127.0.0.1:1", "tcp://127.0.0.1:2"], False)])
-def test_a_file_that_another_option_replaces_gets_a_warning(run, values, warns):
+@pytest.mark.parametrize(("values", "status"), [(["a.yaml", "b.yaml"], 64), (["tcp://127.0.0.1:1", "tcp://127.0.0.1:2"], 0)])
+def test_a_file_that_another_option_would_replace_is_refused(run, values, status):
     (run.folder / "b.yaml").write_text("- tcp://127.0.0.1:1")
     program = run.start(run.phi, "detect", "--check-config", *(f"--probe={value}" for value in values))
-    assert program.wait() == 0
-    assert ("only the last one counts" in program.whole_log()) == warns
+    assert program.wait() == status
+    assert ("only one file" in program.whole_log()) == (status == 64)

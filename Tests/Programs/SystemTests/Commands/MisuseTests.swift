@@ -120,7 +120,7 @@ extension SystemTests {
                         "phi detect"),
                     Misuse("explain edge/edge-1 --control non/sense", says: "connect to non/sense", "tcp://"),
                     Misuse(
-                        "tune --control ipc://missing --timeout 200ms", says: "no answer from ipc://missing",
+                        "tune --json --control ipc://missing --timeout 200ms", says: "no answer from ipc://missing",
                         "phi detect"),
                     Misuse("replay missing.csv", says: "missing.csv", "No such file"),
                     Misuse("replay .", says: "the directory has no recordings"),

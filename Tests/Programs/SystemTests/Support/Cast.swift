@@ -34,7 +34,8 @@ extension TestBed {
         control: String = "tcp://127.0.0.1:*", openFiles: Int? = nil
     ) async throws -> RunningDetector {
         try await detector(
-            arguments, model: Self.tolerantModel, heartbeats: heartbeats, events: events, control: control,
+            arguments, model: arguments.contains("--detector") ? nil : Self.tolerantModel, heartbeats: heartbeats,
+            events: events, control: control,
             openFiles: openFiles)
     }
     /// - Parameter model: Value of `--detector`; nil for the default.

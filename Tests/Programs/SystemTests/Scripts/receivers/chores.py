@@ -114,7 +114,7 @@ def example(run):
     assert attempt(run, "restore", "site.backup", "--state=state")[0] == 0
     site.start()
     site.phi("forget", "--group=load")
-    assert site.get("status")["epoch"] > epoch and "timeout=9h" in site.phi("tune")
+    assert site.get("status")["epoch"] > epoch and "timeout=9h" in site.phi("tune", "--json")
     assert states(site)["jobs/backup"] == "trusted" and "web/web-6" not in states(site) and states(site)["servers/postgres"] == "left"
     failed = ["web-2", "web-3", "web-4", "web-5"]
     site.up(*(f"web/{name}" for name in failed))
@@ -225,7 +225,7 @@ def outage(run, begin, end):
     site.start()
     assert site.get("status")["epoch"] == epoch and site.get("log")["events"][:len(events)] == events
     assert states(site) == {"db/a": "trusted", "db/b": "suspected", "jobs/during": "trusted", "jobs/after": "trusted"}
-    assert "timeout=9h" in site.phi("tune") and "Its last run succeeded" in site.phi("explain", "during")
+    assert "timeout=9h" in site.phi("tune", "--json") and "Its last run succeeded" in site.phi("explain", "during")
 
 
 def locked(run):

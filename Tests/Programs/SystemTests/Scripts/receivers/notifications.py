@@ -290,7 +290,7 @@ def cluster():
 def hidden():
     Path("phi.yaml").write_text("notify: [{slack: 'file:missing'}]")
     ends = [word for end in ("heartbeats", "events", "control") for word in (f"--{end}", f"ipc://{os.getcwd()}/{end}")]
-    for options, status in (["--check-config"], 0), (["--test-notify"], 2), (["--check-config", "--test-notify"], 2), ([], 2):
+    for options, status in (["--check-config"], 0), (["--test-notify"], 2), (["--check-config", "--test-notify"], 64), ([], 2):
         result = subprocess.run([PHI, "detect", "--config", "phi.yaml", "--http", "off", *ends, *options], env={**os.environ, "MAINPID": "1"},
                                 text=True, capture_output=True, check=False, timeout=60)
         assert (result.returncode, "cannot read the file of slack" in result.stderr) == (status, status == 2), result
