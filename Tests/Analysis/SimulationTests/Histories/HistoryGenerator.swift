@@ -28,6 +28,7 @@ struct HistoryGenerator {
 
     private(set) var senders: [Sender] = []
     private(set) var steps: [Step] = []
+    private var table = RuleTable()
     private var lastPaused: NodeKey?
     private var random: SplitMix64
     private var now = Instant(nanoseconds: 0)
@@ -104,7 +105,13 @@ struct HistoryGenerator {
             append(.peerAnswer(answer, at: now))
         case .commonCause: append(.commonCause([key], at: now))
         case .policies: append(.policies(try policies(), isGradual: chance(0.5), at: now))
-        case .rules: append(.rules(RuleTable(rules(), groups: ["db": rules()]), at: now))
+        case .rules:
+            table = RuleTable(rules(), groups: ["db": rules()])
+            append(.rules(table, at: now))
+        case .recoveryAndHold:
+            table.all.recovery = rules().recovery
+            table.all.hold = rules().hold
+            append(.rules(table, at: now))
         case .pause:
             // Maintenance often overruns.
             let paused = pick([key, lastPaused ?? key])

@@ -18,9 +18,10 @@ import Testing
         for seed in 0..<200 as Range<UInt64> {
             meetings.formUnion(try JudgedHistory(HistoryGenerator(seed: seed)).meetings)
         }
-        for kind in Step.Kind.allCases {
+        let kinds = Step.Kind.allCases.filter { $0 != .recoveryAndHold }
+        for kind in kinds {
             let partners = meetings.filter { $0.contains(kind) }.joined()
-            #expect(Set(Step.Kind.allCases).subtracting(partners) == [], "\(kind)")
+            #expect(Set(kinds).subtracting(partners) == [], "\(kind)")
         }
     }
 

@@ -11,7 +11,10 @@ enum Step {
         case announcement, expectation, noExpectation, forgetting, absence
         case heartbeat, goodbye, failure, runStart, refusal, contender
         case closing, carrier, peerAnswer, commonCause
-        case policies, rules, pause, resumption
+        case policies, rules
+        /// New rules that differ only in these two. The step counts as `rules`.
+        case recoveryAndHold
+        case pause, resumption
         case advance, ignoredSilence, queued, timestampUncertainty, backlog, wallOffset, restart
     }
 
