@@ -34,9 +34,9 @@ let base: [Target] = [
     .target(name: "PhiCReplacements", path: "Sources/Base/Platform/CReplacements"),
     .module(.base, "PhiPlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "PhiCivilTime", ["PhiBasics", "PhiPlatform"], settings: .computing),
-    .module(.base, "PhiZeroMQ", ["PhiBasics", "PhiCRandomFill", "PhiCZeroMQ", "PhiPlatform"]),
+    .module(.base, "PhiZeroMQ", ["PhiBasics", "PhiCRandomFill", "PhiCZeroMQ", "PhiPlainText", "PhiPlatform"]),
     .module(.base, "PhiEventLoop", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
-    .module(.base, "PhiInvitations", ["PhiBasics", "PhiCSodium", "PhiPlatform", "PhiZeroMQ"]),
+    .module(.base, "PhiInvitations", ["PhiBasics", "PhiCSodium", "PhiPlainText", "PhiPlatform", "PhiZeroMQ"]),
     .module(.base, "PhiCurl", ["PhiBasics", "PhiCCurl", "PhiEventLoop", "PhiPlatform"]),
     .module(.base, "PhiDurableFiles", ["PhiBasics", "PhiBinaryCoding", "PhiCSodium", "PhiPlatform"]),
     .module(.base, "PhiChildProcesses", ["PhiBasics", "PhiPlatform", "PhiPlatformFoundation"]),
@@ -117,7 +117,7 @@ let analysis: [Target] = [
         settings: .computing),
     .module(
         .analysis, "PhiSimulation",
-        ["PhiAccrual", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol", .heap],
+        ["PhiAccrual", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol", "PhiPlainText", .heap],
         settings: .computing),
     .module(
         .analysis, "PhiPlanning",
@@ -137,7 +137,10 @@ let analysis: [Target] = [
 let services: [Target] = [
     .module(
         .services, "PhiRoles",
-        ["PhiAccrual", "PhiCSodium", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform", "PhiZeroMQ"]),
+        [
+            "PhiAccrual", "PhiCSodium", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlainText", "PhiPlatform",
+            "PhiZeroMQ",
+        ]),
     .module(
         .services, "PhiReceivingService",
         [
@@ -169,7 +172,8 @@ let services: [Target] = [
         .services, "PhiDetectorHTTP",
         [
             "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiClient", "PhiConfiguration", "PhiDetectorService",
-            "PhiEvaluation", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiRoles",
+            "PhiEvaluation", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlainText", "PhiPlatform",
+            "PhiReceivingService", "PhiRoles",
             .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTP1, .nioHTTPTypes, .nioPosix,
         ], exclude: ["Page"], plugins: ["PhiEmbedPage"]),
     .module(
@@ -178,7 +182,8 @@ let services: [Target] = [
             "HeartbeatPublisher", "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiCurl", "PhiDetectorService",
             "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations",
             "PhiNotifications",
-            "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore", "PhiZeroMQ",
+            "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore",
+            "PhiZeroMQ",
             .deque,
             .logging, .serviceLifecycle,
         ], settings: .computing),
@@ -217,7 +222,7 @@ let programs: [Target] = [
         .programs, "PhiNodeCommands",
         [
             "HeartbeatPublisher", "PhiBasics", "PhiChildProcesses", "PhiCommandSupport", "PhiEventLoop",
-            "PhiHeartbeatFormat", "PhiInvitations", "PhiPlatform", "PhiZeroMQ", .argumentParser,
+            "PhiHeartbeatFormat", "PhiInvitations", "PhiPlainText", "PhiPlatform", "PhiZeroMQ", .argumentParser,
         ]),
     // What commands do for each event or heartbeat. It is not in PhiCommands, which is built without optimisation.
     .module(

@@ -63,6 +63,8 @@ def seconds(nanoseconds: str) -> float:
 def read_outage(row: dict[str, str], nodes: set[str]) -> tuple[str, float]:
     """The node of an outage, and its middle in seconds."""
     node, first, last = (row.get(column, "") for column in OUTAGE_COLUMNS)
+    if node not in nodes and "\ufffd" in node:
+        raise ValueError(f"the name {node!r} is not UTF-8: save the file as UTF-8")
     if node not in nodes:
         raise ValueError(f"the trace has no node {node!r}")
     start, end = seconds(first), seconds(last)
@@ -90,7 +92,7 @@ def known_outages(trace: Path, nodes: set[str]) -> list[tuple[str, float]]:
     try:
         header = [name.strip().lower() for name in next(reader, [])]
         if not set(OUTAGE_COLUMNS) <= set(header):
-            raise ValueError("expected a header with the columns node, down_from_ns, and down_to_ns")
+            raise ValueError("expected a header with the columns node, down_from_ns, and down_to_ns, in UTF-8")
         rows = ([cell.strip() for cell in row] for row in reader)
         return [read_outage(dict(zip(header, row, strict=False)), nodes) for row in rows if any(row)]
     except (ValueError, csv.Error) as error:

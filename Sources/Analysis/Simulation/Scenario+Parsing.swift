@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiPlainText
 
 /// An invalid scenario: the file, the line, and the reason.
 package struct InvalidScenario: Error, Hashable, Sendable, CustomStringConvertible {
@@ -29,6 +30,10 @@ extension Scenario {
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let statement = line.prefix { $0 != "#" }
             guard statement.contains(where: { !$0.isWhitespace }) else { continue }
+            guard !statement.isGarbled else {
+                throw InvalidScenario(
+                    file: file, line: index + 1, reason: "the line is not UTF-8: \(TextEncoding.remedy)")
+            }
             do throws(InvalidLine) {
                 try add(ScenarioLine(statement))
                 try validate()

@@ -1,3 +1,5 @@
+import PhiPlainText
+
 /// Why a trace cannot be read, or not beyond some line.
 package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     package var file: String  // the given path, or “standard input”
@@ -14,7 +16,12 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// One sentence, such as `net.csv.gz, line 17: arrival_ns must be a whole number of nanoseconds, found "12.5"`.
     package var description: String {
-        line.map { "\(file), line \($0): \(reason)" } ?? "\(file): \(reason)"
+        line.map { "\(file), line \($0): \(explanation)" } ?? "\(file): \(explanation)"
+    }
+
+    /// The reason, with the remedy if it quotes bytes that are no text.
+    var explanation: String {
+        reason.isGarbled ? "\(reason); \u{FFFD} stands for bytes that are not UTF-8: \(TextEncoding.remedy)" : reason
     }
 }
 

@@ -1,5 +1,6 @@
 import PhiBasics
 import PhiCSodium
+import PhiPlainText
 import PhiPlatform
 import PhiZeroMQ
 
@@ -141,6 +142,9 @@ extension Invitation {
         let lines = text.split(whereSeparator: \.isNewline).filter { !$0.drop(while: \.isWhitespace).hasPrefix("#") }
         let bytes = Array(lines.joined(separator: " ").utf8.filter { $0 != UInt8(ascii: "\\") })
         guard let start = bytes.firstRange(of: Self.prefix.utf8)?.upperBound else {
+            if lines.contains(where: \.isGarbled) {
+                throw InvalidInvitation("the text is not UTF-8: \(TextEncoding.remedy)")
+            }
             throw InvalidInvitation("this is no token: 'phi invite' prints one, which begins with \(Self.prefix)")
         }
         var token = ""

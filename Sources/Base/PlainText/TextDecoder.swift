@@ -1,121 +1,119 @@
-/// Turns the bytes of a text file, as any editor saves it, into valid UTF-8 with LF at the end of each line.
+/// Turns the bytes of a text file into UTF-8 with LF at the end of each line.
 ///
-/// - The input is UTF-8, UTF-16, or UTF-32 with a byte order mark. In UTF-8, a byte that belongs to no character is read as
-///   Windows-1252. In the others, it becomes U+FFFD. So decoding never fails, and gives at most three bytes for one.
+/// - The input is UTF-8, or UTF-16 if its byte order mark says so.
+/// - Bytes that are no text stay invalid in the output, so that they do no harm where they are not used. Whoever takes a name or a
+///   setting from the output must validate it. Replacing them here with U+FFFD would make different names equal.
 /// - LF, CRLF, and CR end a line.
 /// - A byte order mark is dropped at the start of each line, since files are joined with `cat`.
 ///
 /// The bytes can come in chunks of any size. A line is complete in the output as soon as its end was decoded.
 package struct TextDecoder: Sendable {
-    /// As far as the input has shown it.
-    package private(set) var encoding = TextEncoding.utf8
+    /// Nil until two bytes have come.
+    package private(set) var encoding: TextEncoding?
 
     private let keepsLineEnds: Bool
-    private var isEncodingKnown = false
-    private var held: [UInt8] = []  // the start of the file until the encoding is known, then part of a character
-    private var previous: UInt32 = 0x0A  // the last character of the input
+    private var held: [UInt8] = []  // the start of a byte order mark or of a character
+    private var previous: UInt8 = 0x0A  // the last byte of UTF-8 that was read, apart from byte order marks
+
+    private static let byteOrderMark = Array("\u{FEFF}".utf8)
 
     /// - Parameter keepingLineEnds: Whether CR stays as it is.
     package init(keepingLineEnds: Bool = false) { keepsLineEnds = keepingLineEnds }
 
-    /// Appends the text of the next bytes.
-    package mutating func decode(_ bytes: UnsafeRawBufferPointer, into text: inout [UInt8]) {
-        if isEncodingKnown, held.isEmpty {
-            held += bytes[convert(bytes, isLast: false, into: &text)...]
-            return
-        }
-        held += bytes
-        let endsLine = held.count > 1 && held.contains { $0 == 0x0A || $0 == 0x0D }
-        if isEncodingKnown || endsLine || held.count >= TextEncoding.sampleSize {
-            convertHeld(isLast: false, into: &text)
-        }
+    /// The text of a whole file.
+    package static func text(of bytes: [UInt8], keepingLineEnds: Bool = false) -> [UInt8] {
+        var decoder = TextDecoder(keepingLineEnds: keepingLineEnds)
+        var text: [UInt8] = []
+        bytes.withUnsafeBytes { decoder.decode($0, into: &text) }
+        decoder.finish(into: &text)
+        return text
     }
 
-    /// Appends what is left at the end of the input.
-    package mutating func finish(into text: inout [UInt8]) { convertHeld(isLast: true, into: &text) }
+    /// Appends the text of the next bytes.
+    package mutating func decode(_ bytes: UnsafeRawBufferPointer, into text: inout [UInt8]) {
+        guard held.isEmpty else {
+            let joined = held + bytes
+            held = []
+            return joined.withUnsafeBytes { decode($0, into: &text) }
+        }
+        if encoding == nil, bytes.count >= 2 { encoding = TextEncoding(startingWith: bytes) }
+        let used =
+            switch encoding {
+            case nil: 0
+            case .utf8: append(utf8: bytes, to: &text)
+            case .utf16LittleEndian, .utf16BigEndian: append(utf16: bytes, to: &text)
+            }
+        held += bytes[used...]
+    }
+
+    /// Appends what is left at the end of the input: a file of one byte, or a character that is cut off.
+    package mutating func finish(into text: inout [UInt8]) {
+        guard !held.isEmpty else { return }
+        let rest = encoding == nil && held[0] < 0x80 ? held : [TextEncoding.strayByte]
+        held = []
+        _ = rest.withUnsafeBytes { append(utf8: $0, to: &text) }
+    }
 
     /// Accepts the next bytes if they are their own text, which saves a copy.
     /// - Returns: False if they must be passed to `decode`.
     mutating func acceptUnchanged(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        guard isEncodingKnown, encoding.unitSize == 1, held.isEmpty, previous != 0x0D, let last = bytes.last,
+        guard encoding == .utf8, held.isEmpty, previous != 0x0D, let last = bytes.last,
             Self.endOfPlainRun(in: bytes, from: 0) == bytes.count
         else { return false }
-        previous = UInt32(last)
+        previous = last
         return true
     }
 
-    private mutating func convertHeld(isLast: Bool, into text: inout [UInt8]) {
-        let bytes = held
-        if !isEncodingKnown { encoding = TextEncoding(startingWith: bytes) }
-        isEncodingKnown = true
-        let used = bytes.withUnsafeBytes { convert($0, isLast: isLast, into: &text) }
-        held = Array(bytes[used...])
-    }
-
-    /// - Returns: The number of bytes used. The others are the start of a character.
-    private mutating func convert(_ bytes: UnsafeRawBufferPointer, isLast: Bool, into text: inout [UInt8]) -> Int {
-        let isNarrow = encoding.unitSize == 1
+    /// - Returns: The number of bytes used. The others may be the start of a byte order mark.
+    private mutating func append(utf8 bytes: UnsafeRawBufferPointer, to text: inout [UInt8]) -> Int {
         var offset = 0
         while offset < bytes.count {
-            let end = isNarrow && previous != 0x0D ? Self.endOfPlainRun(in: bytes, from: offset) : offset
+            let end = previous == 0x0D ? offset : Self.endOfPlainRun(in: bytes, from: offset)
             if end > offset {
-                text.append(
-                    contentsOf: UnsafeRawBufferPointer(rebasing: bytes[offset..<end]).assumingMemoryBound(
-                        to: UInt8.self))
-                previous = UInt32(bytes[end - 1])
+                text += UnsafeRawBufferPointer(rebasing: bytes[offset..<end]).assumingMemoryBound(to: UInt8.self)
+                previous = bytes[end - 1]
                 offset = end
                 continue
             }
-            let next =
-                isNarrow ? narrow(at: offset, in: bytes, isLast: isLast) : wide(at: offset, in: bytes, isLast: isLast)
-            guard let (scalar, size) = next else { break }
-            append(scalar, to: &text)
-            offset += size
+            let byte = bytes[offset]
+            if byte == 0xEF, previous == 0x0A || previous == 0x0D {
+                if bytes[offset...].starts(with: Self.byteOrderMark) {
+                    offset += Self.byteOrderMark.count
+                    continue
+                }
+                if Self.byteOrderMark.starts(with: bytes[offset...]) { break }
+            }
+            switch byte {
+            case 0x0A where previous == 0x0D && !keepsLineEnds: break
+            case 0x0D where !keepsLineEnds: text.append(0x0A)
+            default: text.append(byte)
+            }
+            previous = byte
+            offset += 1
         }
         return offset
     }
 
-    private mutating func append(_ scalar: UInt32, to text: inout [UInt8]) {
-        switch scalar {
-        case 0xFEFF where previous == 0x0A || previous == 0x0D: return
-        case 0x0A where previous == 0x0D && !keepsLineEnds: break
-        case 0x0D where !keepsLineEnds: text.append(0x0A)
-        case ..<0x80: text.append(UInt8(scalar))
-        default: UTF8.encode(Unicode.Scalar(scalar) ?? "\u{FFFD}") { text.append($0) }
+    /// - Returns: The number of bytes used. The others are the start of a character.
+    private mutating func append(utf16 bytes: UnsafeRawBufferPointer, to text: inout [UInt8]) -> Int {
+        let isBigEndian = encoding == .utf16BigEndian
+        var units = (0..<bytes.count / 2).map { index in
+            let unit = bytes.loadUnaligned(fromByteOffset: 2 * index, as: UInt16.self)
+            return isBigEndian ? UInt16(bigEndian: unit) : UInt16(littleEndian: unit)
         }
-        previous = scalar
-    }
-
-    /// The next character of UTF-8 (RFC 3629, section 4) or Windows-1252; nil if more bytes must come.
-    private mutating func narrow(at offset: Int, in bytes: UnsafeRawBufferPointer, isLast: Bool) -> (UInt32, size: Int)?
-    {
-        let first = bytes[offset]
-        guard first >= 0x80 else { return (UInt32(first), 1) }
-        let size = (~first).leadingZeroBitCount
-        var scalar = UInt32(first & (0x7F >> size))
-        var count = 1
-        if (2...4).contains(size) {
-            while count < size, offset + count < bytes.count, bytes[offset + count] & 0xC0 == 0x80 {
-                scalar = scalar << 6 | UInt32(bytes[offset + count] & 0x3F)
-                count += 1
+        if let last = units.last, UTF16.isLeadSurrogate(last) { units.removeLast() }
+        var utf8: [UInt8] = []
+        var codec = UTF16()
+        var rest = units.makeIterator()
+        while true {
+            switch codec.decode(&rest) {
+            case .scalarValue(let scalar): UTF8.encode(scalar) { utf8.append($0) }
+            case .error: utf8.append(TextEncoding.strayByte)
+            case .emptyInput:
+                _ = utf8.withUnsafeBytes { append(utf8: $0, to: &text) }
+                return 2 * units.count
             }
-            if count == size, Unicode.Scalar(scalar).map(UTF8.width) == size { return (scalar, size) }
-            if count < size, offset + count == bytes.count, !isLast { return nil }
         }
-        encoding = .windows1252
-        return (TextEncoding.scalar(ofWindows1252: first), 1)
-    }
-
-    /// The next character of UTF-16 or UTF-32, which may be invalid; nil if more bytes must come.
-    private func wide(at offset: Int, in bytes: UnsafeRawBufferPointer, isLast: Bool) -> (UInt32, size: Int)? {
-        let (size, left) = (encoding.unitSize, bytes.count - offset)
-        guard left >= size else { return isLast ? (0xFFFD, left) : nil }
-        let first = encoding.unit(at: offset, in: bytes)
-        guard size == 2, (0xD800..<0xDC00).contains(first) else { return (first, size) }
-        guard left >= 4 else { return isLast ? (0xFFFD, left) : nil }
-        let second = encoding.unit(at: offset + 2, in: bytes)
-        guard (0xDC00..<0xE000).contains(second) else { return (first, 2) }
-        return (0x10000 + (first - 0xD800) << 10 + (second - 0xDC00), 4)
     }
 
     /// The offset of the next byte that is CR or not ASCII; the count if there is none.
@@ -134,12 +132,9 @@ package struct TextDecoder: Sendable {
 }
 
 extension String {
-    /// The text of a whole file, as `TextDecoder` reads it.
+    /// The text of a whole file, as `TextDecoder` reads it. Bytes that are no text become U+FFFD, so ask each name and setting in it
+    /// whether it `isGarbled`.
     package init(fileBytes bytes: [UInt8], keepingLineEnds: Bool = false) {
-        var decoder = TextDecoder(keepingLineEnds: keepingLineEnds)
-        var text: [UInt8] = []
-        bytes.withUnsafeBytes { decoder.decode($0, into: &text) }
-        decoder.finish(into: &text)
-        self.init(decoding: text, as: UTF8.self)
+        self.init(decoding: TextDecoder.text(of: bytes, keepingLineEnds: keepingLineEnds), as: UTF8.self)
     }
 }

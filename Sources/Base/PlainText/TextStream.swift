@@ -7,8 +7,7 @@ package struct TextStream: Sendable {
 
     package init() {}
 
-    /// As far as the input has shown it.
-    package var encoding: TextEncoding { decoder.encoding }
+    package var encoding: TextEncoding { decoder.encoding ?? .utf8 }
 
     /// Fills the start of a buffer, which must not be empty, with the next text. It may end within a character.
     ///

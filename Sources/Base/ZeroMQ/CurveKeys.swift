@@ -1,5 +1,6 @@
 import PhiBasics
 import PhiCZeroMQ
+import PhiPlainText
 import PhiPlatform
 
 /// The public half of a key for CURVE, ZeroMQ's encryption and authentication (ZeroMQ RFC 26).
@@ -134,6 +135,7 @@ private struct KeyFile {
             }
             let words = text.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
                 .flatMap { $0.split(whereSeparator: \.isWhitespace) }
+            if words.contains(where: \.isGarbled) { throw InvalidKey("it is not UTF-8: \(TextEncoding.remedy)") }
             guard words.count == 1 else {
                 throw InvalidKey("expected comments and one line with a key, as 'phi keygen NAME' writes them")
             }

@@ -1,6 +1,7 @@
 import PhiBasics
 import PhiEventLoop
 import PhiHeartbeatFormat
+import PhiPlainText
 import PhiPlatform
 import PhiZeroMQ
 
@@ -144,9 +145,14 @@ private struct LineRun: ~Copyable {
         }
         let text = String(decoding: line.bytes, as: UTF8.self)
         guard !text.allSatisfy(\.isWhitespace) else { throw LineProblem(.empty, "a line is empty") }
-        guard let name = pattern.name(in: text) else {
+        let searchable = SearchableLine(line.bytes)
+        guard let found = pattern.name(in: searchable.text) else {
             let start = text.prefix(80)
             throw LineProblem(.noMatch, "the pattern does not match a line: \"\(String(start).escapingControls)\"")
+        }
+        guard let name = String(validating: searchable.bytes(of: found), as: UTF8.self), !name.utf8.contains(0) else {
+            let start = String(text.prefix(80)).escapingControls
+            throw LineProblem(.badName, "the name in the line \"\(start)\" is not UTF-8: convert the input to UTF-8")
         }
         if let number = numbers[name] { return number }
         let announcement: NodeAnnouncement

@@ -1,6 +1,6 @@
 import PhiPlainText
 
-/// Splits a stream of bytes into lines of UTF-8, in bounded memory.
+/// Splits a stream of bytes into lines, as `TextDecoder` reads them, in bounded memory.
 struct LineSplitter {
     /// In bytes. Of a longer line only this many are kept, and `isTooLong` says so.
     static let maxLength = 65_536

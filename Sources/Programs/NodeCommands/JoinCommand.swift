@@ -3,6 +3,7 @@ import PhiBasics
 import PhiCommandSupport
 import PhiEventLoop
 import PhiInvitations
+import PhiPlainText
 import PhiPlatform
 import PhiZeroMQ
 
@@ -103,7 +104,7 @@ package struct JoinCommand: ParsableCommand {
             if byte == UInt8(ascii: "\n"), isatty(STDIN_FILENO) == 1 { break }
             bytes.append(byte)
         }
-        return String(decoding: bytes, as: UTF8.self).filter { $0 != "\u{FEFF}" }
+        return String(fileBytes: bytes)
     }
 
     private func check(_ socket: DetectorSocket, at address: DetectorAddress, with invitation: Invitation) throws {

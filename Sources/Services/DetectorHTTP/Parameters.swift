@@ -38,9 +38,7 @@ struct Parameters {
 
     /// Decodes text that must never be refused. A % without two hexadecimal digits stays as it is.
     static func decodedFreely(_ text: Substring) -> String {
-        let bytes = percentDecoded(text, plus: " ").bytes
-        // Old programs send Latin-1, whose bytes are the first 256 characters of Unicode.
-        return String(validating: bytes, as: UTF8.self) ?? String(bytes.map { Character(Unicode.Scalar($0)) })
+        String(decoding: percentDecoded(text, plus: " ").bytes, as: UTF8.self)
     }
 
     mutating func all(_ name: String) -> [String] {

@@ -1,4 +1,3 @@
-import PhiPlainText
 import PhiPlatform
 
 /// The file from which a configuration was read, as it was then.
@@ -10,15 +9,15 @@ package struct LoadedFile: Hashable, Sendable {
     init?(path: String, contents: [UInt8]) {
         guard FileStatus(of: path)?.isRegular == true else { return nil }
         self.path = path
-        contentHash = String(fileBytes: contents, keepingLineEnds: true).hashValue
+        contentHash = contents.hashValue
     }
 
     /// Reads the file again. A file that cannot be read has no new contents that a reload could apply.
     package func hasChanged() -> Bool {
         guard FileStatus(of: path)?.isRegular == true,
-            let text = readText(of: path, size: ConfigurationSources.maxFileSize + 1)
+            let contents = readBytes(of: path, size: ConfigurationSources.maxFileSize + 1)
         else { return false }
-        return text.hashValue != contentHash
+        return contents.hashValue != contentHash
     }
 }
 

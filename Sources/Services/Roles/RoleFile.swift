@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
+import PhiPlainText
 import PhiZeroMQ
 
 /// What the holders of keys or tokens are to a service. The raw value is the name of the file that lists them.
@@ -93,6 +94,9 @@ extension RoleFile.Line {
     private static let maxCommentLength = 60  // bytes
 
     fileprivate init(_ number: Int, _ words: [String], as role: Role) throws {
+        if words.prefix(2).contains(where: \.isGarbled) {
+            throw Mistake("the key or its rights are not UTF-8: \(TextEncoding.remedy)")
+        }
         guard
             let credential = role.hasHashes
                 ? BearerToken.hash(writtenAs: words[0]) : try CurvePublicKey(words[0]).bytes

@@ -63,7 +63,9 @@ private let openings =
         let found = Reading("What a day,\nwhat a night\n").error
         #expect(found?.description == #"trace.csv, line 1: \#(openings), found "What a day,""#)
         #expect(Reading([UInt8](repeating: 0x89, count: 100_000)).error?.line == 1)
-        #expect(Reading([7, 1, 2, 3, 200, 0, 0, 0, 0, 5, 99]).error?.reason == "\(openings), found binary data")
+        #expect(
+            Reading([7, 1, 2, 3, 200, 0, 0, 0, 0, 5, 99]).error?.reason
+                == "\(openings), found binary data: if it is text, save the file as UTF-8")
     }
     @Test(arguments: [header, "node,seq,sent_ns,arrival_ns", header + "\n", "time,host\n", "timestamp\n"])
     func `may have only a header`(text: String) {

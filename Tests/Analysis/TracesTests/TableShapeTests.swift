@@ -2,8 +2,6 @@ import PhiTraces
 import Testing
 
 @Suite struct `The shape of a table` {
-    private static let clean = MadeTable("time,host") { "\($0.iso),\($0.name)" }
-
     private static let ordinary: [MadeTable] = [
         MadeTable("time,message,host") { #"\#($0.iso),"up, ""3"" users",\#($0.name)"# },
         MadeTable("time,message,host") { "\($0.iso),\"one,\n\ntwo\",\($0.name)" },
@@ -27,14 +25,6 @@ import Testing
 
     @Test(arguments: ordinary) func `does not change what is read`(table: MadeTable) { table.read().expect() }
 
-    @Test func `may be in UTF-16 or Windows-1252, with any line ends`() {
-        let wide = Self.clean.text.replacing("\n", with: "\r\n").utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
-        let reading = Reading([0xFF, 0xFE] + wide)
-        reading.expect()
-        #expect(reading.summary?.encoding == "UTF-16LE")
-        let narrow = Self.clean.text.replacing("unit", with: "Tür").replacing("\n", with: "\r").utf16.map { UInt8($0) }
-        #expect(Reading(narrow).nodes == ["Tür-1", "Tür-2", "Tür-3"])
-    }
     @Test func `may have a few lines that are no rows, which are counted and named`() {
         let table = MadeTable("time|host", end: "(120 rows)\n") {
             "\($0.iso)|\($0.name)" + ($0.row == 9 ? "\nboot ok\n|a" : "")

@@ -23,10 +23,8 @@ struct `A text file` {
 
     @Test(
         arguments: [
-            (.utf8, "", .utf8), (.utf8, "\u{FEFF}", .utf8), (.utf16LittleEndian, "", .utf16LittleEndian),
-            (.utf16LittleEndian, "\u{FEFF}", .utf16LittleEndian), (.utf16BigEndian, "", .utf16BigEndian),
-            (.utf16BigEndian, "\u{FEFF}", .utf16BigEndian), (.utf32LittleEndian, "\u{FEFF}", .utf32LittleEndian),
-            (.utf32BigEndian, "\u{FEFF}", .utf32BigEndian),
+            (.utf8, "", .utf8), (.utf8, "\u{FEFF}", .utf8), (.utf16LittleEndian, "\u{FEFF}", .utf16LittleEndian),
+            (.utf16BigEndian, "\u{FEFF}", .utf16BigEndian),
         ] as [(String.Encoding, String, TextEncoding)], ["\n", "\r\n", "\r"])
     func `is the same in each encoding, with each line end, in chunks of any size`(
         saved: (encoding: String.Encoding, mark: String, found: TextEncoding), end: String
@@ -36,25 +34,25 @@ struct `A text file` {
         for chunk in 1...20 { #expect(streamed(bytes, chunk: chunk) == (Self.text, saved.found)) }
     }
 
-    @Test func `has the characters of Windows-1252 where it is not UTF-8`() throws {
-        for byte in 0x80...0xFF as ClosedRange<UInt8> where ![0x81, 0x8D, 0x8F, 0x90, 0x9D].contains(byte) {
-            let expected = try #require(String(data: Data([0x61, byte]), encoding: .windowsCP1252))
-            #expect(streamed([0x61, byte], chunk: 1) == (expected, .windows1252))
+    @Test func `keeps the bytes that are not UTF-8, so that different names stay different`() {
+        for byte in 0x80...0xFF as ClosedRange<UInt8> {
+            let bytes = [0x61, 0x0A, byte, 0x61]
+            #expect(TextDecoder.text(of: bytes) == bytes)
+            #expect(streamed(bytes, chunk: 1) == ("a\n\u{FFFD}a", .utf8))
         }
-        #expect(String(fileBytes: Array("é\n".utf8) + [0xE9, 0xC0, 0x80, 0xED, 0xA0, 0x80]) == "é\néÀ€í\u{A0}€")
     }
 
     @Test func `may be several files joined`() {
         #expect(String(fileBytes: Array("\u{FEFF}a\r\n\u{FEFF}b\rc\u{FEFF}\n".utf8)) == "a\nb\nc\u{FEFF}\n")
     }
 
-    @Test(arguments: ["a\0b,c\nd,e\n", "\0\0\0\0", "ab\u{1}\0cd", "time,n\0\n1,ab\n", "a,b\0"])
-    func `is not taken for UTF-16 because of a stray zero byte`(text: String) {
+    @Test(arguments: ["a\0b,c\nd,e\n", "\0\0\0\0", "ab\u{1}\0cd", "time,n\0\n1,ab\n", "a,b\0", "a\0b\0\n\0"])
+    func `is not UTF-16 without a byte order mark`(text: String) {
         #expect(String(fileBytes: Array(text.utf8)) == text)
     }
 
     @Test func `shows where UTF-16 is damaged`() {
-        #expect(String(fileBytes: [0xFF, 0xFE, 0x3D, 0xD8, 0x61, 0, 0x62]) == "\u{FFFD}a\u{FFFD}")
+        #expect(TextDecoder.text(of: [0xFF, 0xFE, 0x3D, 0xD8, 0x61, 0, 0x62]) == [0xFF, 0x61, 0xFF])
     }
 
     @Test(arguments: ["a\n", "a\r"]) func `gives a line of a pipe without waiting for the next`(line: String) {

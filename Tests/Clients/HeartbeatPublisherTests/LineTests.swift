@@ -16,10 +16,10 @@ struct `Lines of text` {
         for cut in 0...text.count { #expect(split([Array(text[..<cut]), Array(text[cut...])]) == whole) }
     }
 
-    @Test func `are the same in the encodings of Windows`() {
+    @Test func `are the same with a byte order mark, and in UTF-16`() {
         let expected = split([Array("café\nb\n".utf8)])
         let wide = "\u{FEFF}café\r\nb\r\n".utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
-        for bytes in [wide, Array("\u{FEFF}café\rb\r".utf8), Array("caf".utf8) + [0xE9, 13, 10, 98]] {
+        for bytes in [wide, Array("\u{FEFF}café\rb\r".utf8)] {
             #expect(split([bytes]) == expected)
         }
     }

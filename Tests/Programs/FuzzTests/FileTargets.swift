@@ -17,7 +17,7 @@ extension FuzzTarget {
 
     private static let text = FuzzTarget("text", maxSize: 1200) {
         let sample = "zeit;név\r\n1;😀\r2;b\n"
-        let encodings: [String.Encoding] = [.utf8, .utf16, .utf16BigEndian, .utf32, .windowsCP1252]
+        let encodings: [String.Encoding] = [.utf8, .utf16, .windowsCP1252]
         return encodings.compactMap { sample.data(using: $0, allowLossyConversion: true).map(Array.init) }
     } parse: { bytes in
         var (stream, rest, text) = (TextStream(), bytes[...], [UInt8]())
@@ -30,10 +30,9 @@ extension FuzzTarget {
                 return piece.count
             }
         }), count > 0 { text += buffer[..<count] }
-        try require(String(validating: text, as: UTF8.self) != nil && !text.contains(13), "text is UTF-8 without CR")
-        try require(text.count <= 3 * bytes.count, "a byte gives at most three")
-        // Zero bytes can show UTF-16 later than a stream decides.
-        try require(bytes.contains(0) || text.elementsEqual(String(fileBytes: bytes).utf8), "chunks do not matter")
+        try require(!text.contains(13), "text has no CR")
+        try require(text.count <= 2 * bytes.count, "a byte gives at most two")
+        try require(text == TextDecoder.text(of: bytes), "chunks do not matter")
     }
 
     private static let configuration = FuzzTarget("configuration") {

@@ -55,6 +55,7 @@ def test_only_the_first_stall_of_a_group_alerts(run):
 
 @pytest.mark.parametrize("truth", [
     f"{HEADER}\r\na,500000000000,700000000000\r\n".encode("utf-16"),
+    f"{HEADER},why\na,500000000000,700000000000,Störung\n".encode("cp1252"),
     b"Node; Down_From_ns; Down_To_ns\n a ; 500000000000 ; 7E+11\n;;\n  \n",
     b"why\tnode\tdown_from_ns\tdown_to_ns\nstopped, then started\ta\t500000000000.0\t700000000000\n",
 ])
@@ -70,8 +71,9 @@ def test_a_list_as_people_save_it_reads_like_a_clean_one(run, truth):
     (f"{HEADER}\na,5\n", "line 2: expected nanoseconds, but found ''"),
     (f"{HEADER}\na,7,5\n", "line 2: the outage ends before it begins"),
     (f"{HEADER}\nA,5,7\n", "line 2: the trace has no node 'A'"),
+    (f"{HEADER}\nB\udcfcro,5,7\n", "line 2: the name 'B\ufffdro' is not UTF-8: save the file as UTF-8"),
 ])
 def test_a_bad_list_is_refused_with_its_cause(run, truth, message):
     write_trace(run, {"a": [(500, 200)], "b": []})
-    done = count(run, truth.encode())
+    done = count(run, truth.encode(errors="surrogateescape"))
     assert done.returncode == 1 and f"trace.truth.csv, {message}" in done.stderr, done.stderr

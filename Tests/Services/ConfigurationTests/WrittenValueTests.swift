@@ -79,11 +79,24 @@ import Testing
         #expect(configuration.events == ["ipc://a", "ipc://b"])
     }
 
-    @Test func `is read in each encoding`() throws {
-        let text = "# Büro\r\nstate: Büro\r\n"
-        for encoding in [String.Encoding.utf8, .utf16, .utf16BigEndian, .isoLatin1] {
-            let contents = Array(try #require(text.data(using: encoding)))
-            #expect(try ConfigurationSources(file: ("f", contents)).read { _ in nil }.configuration.state == "Büro")
-        }
+    private func state(in text: String, _ encoding: String.Encoding) throws -> String? {
+        let contents = Array(try #require(text.data(using: encoding)))
+        return try ConfigurationSources(file: ("f", contents)).read { _ in nil }.configuration.state
+    }
+
+    @Test(arguments: [String.Encoding.utf8, .utf16BigEndian, .utf16LittleEndian])
+    func `is read in UTF-8, and in UTF-16 with a byte order mark`(encoding: String.Encoding) throws {
+        #expect(try state(in: "\u{FEFF}# Büro\r\nstate: Büro\u{FFFD}\r\n", encoding) == "Büro\u{FFFD}")
+    }
+
+    @Test func `is not harmed by other bytes in a comment`() throws {
+        #expect(try state(in: "# Büro\r\nstate: office  # 20 °C\r\n", .isoLatin1) == "office")
+    }
+
+    @Test(arguments: [(String.Encoding.isoLatin1, 2), (.utf16LittleEndian, 1), (.utf16BigEndian, 1)])
+    func `is refused in another encoding, with the line and the remedy`(encoding: String.Encoding, line: Int) {
+        let error = #expect(throws: InvalidConfiguration.self) { try state(in: "# Büro\nstate: Büro\n", encoding) }
+        let message = error?.description ?? ""
+        #expect(message.hasPrefix("f:\(line): ") && message.hasSuffix("save the file as UTF-8"), "\(message)")
     }
 }

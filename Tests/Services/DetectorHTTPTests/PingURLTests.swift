@@ -72,7 +72,7 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/api/push/S?status=&ping&every=1m", "g/n", "g/n alive|1m"),
         ("/api/push/S?status=UP&msg=disk+full", "g/n", "g/n failed|disk full"),
         ("/api/push/S?status=down&msg=disk+95%&ping=", "g/n", "g/n failed|disk 95%"),
-        ("/api/push/S?status=down&msg=gr%FCn+%+1&msg=%C3%BC", "g/n", "g/n failed|grün % 1 ü"),
+        ("/api/push/S?status=down&msg=gr%FCn+%+1&msg=%C3%BC", "g/n", "g/n failed|gr\u{FFFD}n % 1 ü"),
         ("/api/push/S?msg=42%&msg", "g/n", "g/n alive"),
         ("/api/push/S?status=up&status=%", "g/n", "g/n failed|no reason given"),
         ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"),

@@ -17,14 +17,13 @@ package struct InputFile: ~Copyable {
 
     /// The whole file. Files larger than `limit` bytes are an error.
     package static func contents(ofFile path: String, upTo limit: Int) throws(CannotRead) -> [UInt8] {
-        var file = try InputFile(path: path)
-        var contents: [UInt8] = []
-        while contents.count <= limit {
-            let count = try file.readPiece()
-            if count == 0 { return contents }
-            contents += file.piece[..<count]
+        guard let contents = readBytes(of: path, size: limit + 1, waits: true) else {
+            throw CannotRead(path: path, reason: lastErrorText)
         }
-        throw CannotRead(path: path, reason: "it is larger than the maximum of \(limit) bytes")
+        guard contents.count <= limit else {
+            throw CannotRead(path: path, reason: "it is larger than the maximum of \(limit) bytes")
+        }
+        return contents
     }
 
     /// SHA-256 of the files, one after the other, in 64 hexadecimal digits. Only regular files are allowed: each is read

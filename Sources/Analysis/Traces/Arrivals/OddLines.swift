@@ -28,6 +28,6 @@ struct OddLines {
         guard count * 2 <= readable, amongRows * 10 <= readable, count <= 20 + readable / 100 else { throw first }
         let place = first.line.map { "line \($0): " } ?? ""
         let dropped = count == 1 ? "1 row was dropped;" : "\(count) rows were dropped; the first is"
-        return "\(dropped) \(place)\(first.reason)"
+        return "\(dropped) \(place)\(first.explanation)"
     }
 }

@@ -1,4 +1,5 @@
 import PhiBasics
+import PhiPlainText
 
 /// Which lines of a file count, and what their columns mean. Each of the two choices reads the file once.
 struct ReadingPlan {
@@ -37,11 +38,25 @@ struct ReadingPlan {
         let sample = try TableSample(&records)
         guard sample.count > 0 else {
             guard let pattern = options.pattern else { return }
+            if !pattern.allSatisfy(\.isASCII), let line = try Self.lineThatIsNotUTF8(in: bytes) {
+                throw TraceError(
+                    file: bytes.file, line: line,
+                    reason:
+                        "no line matches --pattern \(quoted(pattern)), and this one is not UTF-8: \(TextEncoding.remedy)"
+                )
+            }
             throw refusal(
                 "no line with a time matches --pattern \(quoted(pattern)): the file was read as \(description.title)")
         }
         let isLog = description.mayHaveKinds && !(sample.fields.words.isEmpty && sample.fields.sentences.isEmpty)
         do { columns = try TableColumns(sample, options: options, isLog: isLog) } catch { throw refusal(error.reason) }
+        // The name of a column may be that of a node, or have a unit such as `µs`.
+        let garbled = columns?.arrivalColumns.map { sample.fields.names[$0] }.first(where: \.isGarbled)
+        if let garbled, let line = try Self.lineThatIsNotUTF8(in: bytes, with: garbled) {
+            throw TraceError(
+                file: bytes.file, line: line,
+                reason: "the name of the column cannot be read, found \(quoted(garbled, limit: 255))")
+        }
         areNodesNamed = options.nodeColumn != nil || options.pattern != nil && sample.fields.statedNodes != nil
     }
 
@@ -66,6 +81,22 @@ struct ReadingPlan {
         let kept = Set(parts.flatMap { part in (0..<lines.count).map { lines.text(of: part, in: $0) } })
         let keepsAll = parts.isEmpty || lastingNodes.allSatisfy { kept.contains(Array($0.utf8)) }
         return keepsAll ? "\(command) --pattern \(pattern.quotedForShell)" : nil
+    }
+
+    /// Reads the file again for a line that is not UTF-8.
+    ///
+    /// - Parameter text: If one of those lines has this text, that line is the result.
+    /// - Returns: The number of the first such line; nil if the file is all text.
+    private static func lineThatIsNotUTF8(in bytes: ByteReader, with text: String = "") throws(TraceError) -> Int? {
+        try bytes.rewind()
+        var lines = LineReader(bytes)
+        var first: Int?
+        while let line = try lines.next() {
+            guard !line.bytes.isUTF8 else { continue }
+            if text.isEmpty || String(decoding: line.bytes, as: UTF8.self).contains(text) { return lines.number }
+            first = first ?? lines.number
+        }
+        return first
     }
 
     private mutating func chooseLines(of bytes: ByteReader, _ options: TraceOptions) throws(TraceError) {

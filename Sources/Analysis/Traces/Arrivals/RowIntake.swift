@@ -29,7 +29,11 @@ struct RowIntake {
     {
         drop(.failedCheck, records.fields)
         end = max(check.arrival, end ?? .min)
-        guard let node = leftOut.noteFailedCheck(of: check.node, at: check.arrival), failure == .down else { return }
+        guard let node = leftOut.noteFailedCheck(of: check.node, at: check.arrival) else {
+            if !check.node.isUTF8, !records.mayBeTorn { throw refusal(of: check, records) }
+            return
+        }
+        guard failure == .down else { return }
         let row = RawRow(check, node: node, isFailedCheck: true)
         do { try sorter.add(row) } catch { throw records.error(error.reason) }
     }
@@ -86,6 +90,12 @@ struct RowIntake {
     }
 
     private func refusal(of found: RecordedArrival, _ records: borrowing some RecordSource) -> TraceError {
+        guard found.node.isUTF8 else {
+            // Such lines are all the lines of a node, however few they are. So they are not skipped like damaged ones.
+            var error = records.error("the name of the node cannot be read, found \(quoted(found.node, limit: 255))")
+            error.isOfOneLine = records.mayBeTorn
+            return error
+        }
         var error = records.error(
             names.names.count > Self.maxNodes
                 ? "the trace has more than the maximum of \(Self.maxNodes) nodes: name the right column with --node-column"

@@ -46,6 +46,9 @@ struct TableColumns {
         outcomes = StatusColumn(successValues: SuccessValues(options.successValues))
     }
 
+    /// The columns whose cells make the arrivals, apart from a status.
+    var arrivalColumns: [Int] { time.columns + nodes.columns + (sent?.columns ?? []) + [sequence].compactMap(\.self) }
+
     /// Passes the arrivals of the present row to the intake.
     @inline(__always)
     mutating func read(_ records: borrowing some RecordSource, into intake: inout RowIntake) throws(TraceError) {
@@ -55,6 +58,9 @@ struct TableColumns {
         let failure: CheckFailure?
         do throws(TimeColumn.Failure) {
             found.arrival = try time.nanoseconds(in: fields)
+            if let column = status?.column, !fields[column].isUTF8 {
+                throw .init(reason: "the status cannot be read, found \(quoted(fields[column], limit: 255))")
+            }
             failure = status?.failure(in: fields) ?? marks.failure(in: fields)
             if failure == nil, let column = sent?.column, !fields[column].isMissingValue {
                 found.sent = try sent?.nanoseconds(in: fields)
@@ -123,7 +129,7 @@ struct TableColumns {
     func finish(_ summary: inout TraceSummary) {
         let times = time.columns
         let statusColumn = status?.hasFailures == true ? status?.column : marks.usedColumn ?? status?.column
-        let used = Set(times + nodes.columns + (sent?.columns ?? []) + [sequence, statusColumn].compactMap(\.self))
+        let used = Set(arrivalColumns + [statusColumn].compactMap(\.self))
         summary.columns = TraceSummary.Columns(
             time: times.map { titles[$0] }, node: nodes.columns.map { titles[$0] },
             sequence: sequence.map { titles[$0] },

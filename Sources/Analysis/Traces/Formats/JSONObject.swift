@@ -1,3 +1,5 @@
+import PhiPlainText
+
 /// Reads the members of a JSON object into columns, without allocation.
 ///
 /// A member of an inner object is the column `outer.inner`. Arrays, null, and what is nested deeper than eight levels have no cell.
@@ -83,7 +85,8 @@ struct JSONObject {
                 if (0xD800..<0xDC00).contains(value), text.skip("\\u") {
                     value = 0x10000 + (value - 0xD800) << 10 + codeUnit() & 0x3FF
                 }
-                pending = Unicode.Scalar(value).flatMap(UTF8.encode) ?? UTF8.encodedReplacementCharacter
+                guard let encoded = Unicode.Scalar(value).flatMap(UTF8.encode) else { return TextEncoding.strayByte }
+                pending = encoded
                 return pending.removeFirst()
             default: return byte
             }

@@ -1,4 +1,5 @@
 import PhiBasics
+import PhiPlainText
 
 /// Which lines of a file can be heartbeats.
 enum LineSelection {
@@ -32,14 +33,15 @@ package struct TracePattern {
         case none
         /// The pattern has no group.
         case line
-        case node(Substring)
+        case node([UInt8])
     }
 
     func match(_ line: UnsafeRawBufferPointer) -> Match {
         if let phrases { return line.has(inOrder: phrases) ? .line : .none }
-        guard let found = try? expression.firstMatch(in: String(decoding: line, as: UTF8.self)) else { return .none }
+        let searchable = SearchableLine(line)
+        guard let found = try? expression.firstMatch(in: searchable.text) else { return .none }
         guard found.output.count > 1 else { return .line }
-        return .node(found.output.dropFirst().lazy.compactMap(\.substring).first ?? "")
+        return .node(searchable.bytes(of: found.output.dropFirst().lazy.compactMap(\.substring).first ?? ""))
     }
 }
 
@@ -86,7 +88,7 @@ struct SelectedRecords: RecordSource {
         case .pattern(let pattern):
             let match = pattern.match(fields.line)
             if case .none = match { return false }
-            if case .node(let name) = match { fields.state(node: fields.copy(name.utf8), inColumn: "pattern") }
+            if case .node(let name) = match { fields.state(node: fields.copy(name), inColumn: "pattern") }
             return true
         }
     }

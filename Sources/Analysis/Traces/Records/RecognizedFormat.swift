@@ -1,3 +1,5 @@
+import PhiPlainText
+
 /// The format of a file, as its first bytes or lines show it.
 enum RecognizedFormat {
     case own
@@ -44,7 +46,9 @@ enum RecognizedFormat {
             throw TraceError(file: bytes.file, reason: error.reason)
         }
         let isBinary = head.lines[first...].prefix(3).contains { $0.contains { $0 < 0x09 } }
-        let found = isBinary ? "binary data" : head.lines[first].withUnsafeBytes { quoted($0) }
+        let found =
+            isBinary
+            ? "binary data: if it is text, \(TextEncoding.remedy)" : head.lines[first].withUnsafeBytes { quoted($0) }
         throw TraceError(file: bytes.file, line: first + 1, reason: "\(Self.rule), found \(found)")
     }
 

@@ -45,7 +45,10 @@ final class RecordFields {
     /// - Returns: Nil if there are too many columns, or the name is empty, too long, or has control characters.
     func column(named name: UnsafeRawBufferPointer) -> Int? {
         guard names.count < Self.maxColumns else { return known.index(ofKnown: name).map { columnOfKnown[$0] } }
-        guard let index = known.index(of: name) else { return nil }
+        guard let index = known.index(of: name) else {
+            // As in the header of a table, bytes that are no text become U+FFFD.
+            return name.isUTF8 ? nil : Array(String(decoding: name, as: UTF8.self).utf8).withUnsafeBytes(column(named:))
+        }
         if index == columnOfKnown.count { columnOfKnown.append(addColumn(known.names[index]) ?? 0) }
         return columnOfKnown[index]
     }

@@ -137,7 +137,9 @@ struct TableFormat: LineFormat {
         guard let key = layout.key, key < header.count, !header[key].isEmpty else { return false }
         let cells = 0..<min(row.filled, RecordFields.maxColumns)
         guard cells.contains(where: { fields[$0].elementsEqual(header[key]) }) else { return false }
-        guard cells.allSatisfy({ $0 < header.count && header[$0].starts(with: fields[$0]) }) else {
+        // The header has U+FFFD for bytes that are no text.
+        let names = cells.map { String(decoding: fields[$0], as: UTF8.self).utf8 }
+        guard names.count <= header.count, zip(header, names).allSatisfy({ $0.starts(with: $1) }) else {
             throw MalformedLine("a second header has other columns than the first: split the file at this line")
         }
         return true

@@ -15,6 +15,8 @@ extension UnsafeRawBufferPointer {
         return UnsafeRawBufferPointer(rebasing: self[start..<end])
     }
 
+    @inline(__always) var isUTF8: Bool { allSatisfy { $0 < 0x80 } || String(validating: self, as: UTF8.self) != nil }
+
     /// Whether a cell is empty, or has one of the marks that programs write for a missing value.
     var isMissingValue: Bool {
         guard let first else { return true }

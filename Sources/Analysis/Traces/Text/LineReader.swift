@@ -1,7 +1,7 @@
 import PhiPlainText
 import PhiPlatform
 
-/// One line in UTF-8, without its end.
+/// One line in UTF-8, without its end. It may have bytes that are no text.
 struct Line {
     enum Ending { case newline, endOfFile }
 
@@ -34,7 +34,6 @@ struct LineReader {
         buffer = storage.buffer
     }
 
-    /// That of the bytes so far.
     var encoding: String { text.encoding.rawValue }
 
     /// - Returns: The next line; nil at the end.

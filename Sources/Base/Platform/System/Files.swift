@@ -104,14 +104,31 @@ package func birthmark(of descriptor: Int32) -> Int64? {
     return fstat(descriptor, &status) == 0 ? Int64(truncatingIfNeeded: status.st_ino) : nil
 }
 
-/// The text of a regular file, up to `size` bytes, as `TextDecoder` reads it, but with its own line ends. Nil with `errno` if it cannot be read.
-package func readText(of path: String, size: Int) -> String? {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+/// The first `size` bytes of a file, or all if it has fewer. Nil with `errno` if it cannot be read.
+///
+/// - Parameter waits: Whether to wait for the end of a pipe. Otherwise, a pipe gives only what it has now.
+package func readBytes(of path: String, size: Int, waits: Bool = false) -> [UInt8]? {
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC | (waits ? 0 : O_NONBLOCK))
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
-    var bytes = [UInt8](repeating: 0, count: size)
-    let count = read(descriptor, &bytes, size)
-    return count < 0 ? nil : String(fileBytes: Array(bytes[..<count]), keepingLineEnds: true)
+    var bytes: [UInt8] = []
+    var piece = [UInt8](repeating: 0, count: min(size, 65_536))
+    while bytes.count < size {
+        let count = read(descriptor, &piece, min(piece.count, size - bytes.count))
+        if count > 0 {
+            bytes += piece[..<count]
+        } else if count == 0 || errno == EAGAIN && !bytes.isEmpty {
+            break
+        } else if errno != EINTR {
+            return nil
+        }
+    }
+    return bytes
+}
+
+/// The text of `readBytes`, as `String(fileBytes:)` gives it, but with its own line ends.
+package func readText(of path: String, size: Int) -> String? {
+    readBytes(of: path, size: size).map { String(fileBytes: $0, keepingLineEnds: true) }
 }
 
 /// What `errno` says, for people.

@@ -3,6 +3,7 @@ import PhiConfiguration
 import PhiCurl
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiPlainText
 import PhiPlatform
 
 /// Uses etcd through its JSON gateway, one member at a time. It belongs to one thread, and each request but a login blocks that for at most two seconds.
@@ -78,10 +79,13 @@ final class EtcdClient: ClusterStore {
         }
         guard token == nil, let user = access.user, let path = access.passwordFile else { return }
         // Read each time, so that a new password needs no restart.
-        guard let password = readText(of: path, size: 4096) else {
+        guard let password = readText(of: path, size: 4096)?.prefix(while: { !$0.isNewline }) else {
             throw error(.unreadablePassword(path: path, reason: lastErrorText))
         }
-        let login = ["name": user, "password": String(password.prefix { !$0.isNewline })]
+        guard !password.isGarbled else {
+            throw error(.unreadablePassword(path: path, reason: "it is not UTF-8: \(TextEncoding.remedy)"))
+        }
+        let login = ["name": user, "password": String(password)]
         do {
             token = try request("v3/auth/authenticate", body: try? WireJSON.encode(login), within: Self.loginTimeout)
                 .token?.escapingControls

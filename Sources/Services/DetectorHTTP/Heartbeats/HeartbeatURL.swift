@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiDetectorService
 import PhiHeartbeatProtocol
+import PhiPlainText
 
 /// Reads a URL below `/heartbeat`. `docs/reference/http.md` describes it.
 ///
@@ -45,7 +46,7 @@ enum HeartbeatURL {
             report, of: try NodeAnnouncement(identity: node, labels: labels), interval: interval?.nanoseconds ?? 0,
             life: life)
         if report == .failed {
-            let text = String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}"))
+            let text = String(fileBytes: body, keepingLineEnds: true)
             call.reason = FailureReason.summary(nil, output: text).map { FailureReason($0, of: node) }
         }
         return call

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
+import PhiPlainText
 import PhiRoles
 
 /// A URL that takes pings, in Phi's own form or in that of another service. `docs/reference/pings.md` describes them.
@@ -99,7 +100,7 @@ struct PingURL: Sendable {
         var parameters = PingQuery(query, in: dialect)
         if rest.isEmpty { try refuseHiddenSuffix() }
         var (suffix, text) = (
-            try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}"))
+            try suffix(rest), String(fileBytes: body, keepingLineEnds: true)
         )
         if dialect == .kuma { (suffix, text) = try push() }
         if suffix == .success, agent?.hasPrefix("Alertmanager/") == true {

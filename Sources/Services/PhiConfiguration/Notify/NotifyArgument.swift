@@ -19,7 +19,7 @@ extension ConfigurationBuilder {
         defer { earlierReceivers = [] }
         switch argument {
         case .file(let name, let contents):
-            let document = try? RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
+            let document = try? RawValue(file: contents, named: name)
             // An error about such a file would quote its secret.
             if case .text? = document?.content {
                 return report(

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiNotifications
+import PhiPlainText
 import PhiPlatform
 
 /// Reads the value of `notify`, with the files that it names. Each kind of receiver lists its own options.
@@ -159,6 +160,9 @@ struct ReceiverReader {
         // The text may be shorter than its bytes.
         guard !isWhole || max(text.utf8.count, FileStatus(of: path)?.size ?? 0) < maxFileSize else {
             throw Invalid("the file of \(key) is too large: it must be smaller than 8 KiB")
+        }
+        guard !isWhole || !trimmed.isGarbled else {
+            throw Invalid("the file of \(key) is not UTF-8: \(TextEncoding.remedy)")
         }
         return trimmed
     }

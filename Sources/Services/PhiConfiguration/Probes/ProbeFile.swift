@@ -70,26 +70,26 @@ package struct ProbeFile: Hashable, Sendable {
     }
 
     /// Makes a document of each object in a stream of JSON, as `jq '.items[]'` writes it and `kubectl` reads it. Lines keep their numbers.
-    private static func separatingObjects(in text: String) -> String {
+    private static func separatingObjects(in text: [UInt8]) -> [UInt8] {
         let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
-        guard text.utf8.first == open else { return text }
+        guard text.first == open else { return text }
         var (bytes, lastVisible) = ([UInt8](), open)
-        for byte in text.utf8 {
+        for byte in text {
             if byte == open, lastVisible == close, bytes.last == UInt8(ascii: "\n") { bytes += "--- ".utf8 }
             bytes.append(byte)
             if byte > UInt8(ascii: " ") { lastVisible = byte }
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return bytes
     }
 
     private static func documents(
         in contents: [UInt8], as dialect: YAMLReader.Dialect, named name: String
     ) throws(InvalidConfiguration) -> [RawValue] {
-        let text = separatingObjects(in: String(fileBytes: contents))
+        let text = separatingObjects(in: TextDecoder.text(of: contents))
         do throws(UnreadableYAML) {
             return try YAMLReader.documents(in: text, as: dialect) { .line($0, of: name) }.filter { !$0.isNothing }
         } catch {
-            let isTemplate = dialect == .manifest && text.contains("{{")
+            let isTemplate = dialect == .manifest && text.contains("{{".utf8)
             let advice = isTemplate ? "; if this is a template, render it first, as with 'helm template'" : ""
             throw InvalidConfiguration([.init(error.problem.location, error.problem.sentence + advice)])
         }

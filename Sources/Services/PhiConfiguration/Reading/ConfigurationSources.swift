@@ -1,6 +1,5 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
-import PhiPlainText
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.
 package struct ConfigurationSources: Sendable {
@@ -75,7 +74,7 @@ extension ConfigurationBuilder {
             return report(first, "the file is larger than the maximum of \(ConfigurationSources.maxFileSize) bytes")
         }
         do throws(UnreadableYAML) {
-            let document = try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
+            let document = try RawValue(file: contents, named: name)
             hasReadEmptyFile = document.isNothing || document.entries?.isEmpty == true
             parse(document)
         } catch { problems.append(error.problem) }

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiPlainText
 
 extension RawValue {
     /// Parses one YAML document without anchors and aliases.
@@ -6,7 +7,16 @@ extension RawValue {
     /// - Parameter location: Maps a line number, from 1, to its location.
     /// - Throws: The problem that prevents parsing.
     init(yaml text: String, at location: @escaping (Int) -> SourceLocation) throws(UnreadableYAML) {
-        let documents = try YAMLReader.documents(in: text, as: .configuration, at: location).filter { !$0.isNothing }
+        try self.init(utf8: Array(text.utf8), at: location)
+    }
+
+    /// Parses the one document of a file.
+    init(file contents: [UInt8], named name: String) throws(UnreadableYAML) {
+        try self.init(utf8: TextDecoder.text(of: contents)) { .line($0, of: name) }
+    }
+
+    private init(utf8: [UInt8], at location: @escaping (Int) -> SourceLocation) throws(UnreadableYAML) {
+        let documents = try YAMLReader.documents(in: utf8, as: .configuration, at: location).filter { !$0.isNothing }
         guard documents.count < 2 else {
             throw UnreadableYAML(documents[1].location, "a second YAML document begins here: remove the '---' above it")
         }

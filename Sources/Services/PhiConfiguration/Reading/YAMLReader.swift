@@ -1,5 +1,6 @@
 import PhiAccrual
 internal import PhiCYaml
+import PhiPlainText
 import PhiPlatform
 
 /// Builds values from the events of libyaml. Scalars stay text: a number is parsed only where a number is expected.
@@ -31,15 +32,21 @@ struct YAMLReader: ~Copyable {
     private let input: UnsafeMutableBufferPointer<UInt8>
     private let dialect: Dialect
     private let location: (Int) -> SourceLocation
+    /// Whether U+FFFD in the input stands for bytes that are not UTF-8.
+    private var hasStrayBytes = false
     private var event = yaml_event_t()
     private var anchors: [String: (value: RawValue, extent: Extent)] = [:]
     /// `depth` is the greatest since the present value began.
     private var total = Extent()
 
-    /// - Parameter location: Maps a line number, from 1, to its location.
+    /// - Parameters:
+    ///   - utf8: Only its comments may have bytes that are no text.
+    ///   - location: Maps a line number, from 1, to its location.
     static func documents(
-        in text: String, as dialect: Dialect, at location: @escaping (Int) -> SourceLocation
+        in utf8: [UInt8], as dialect: Dialect, at location: @escaping (Int) -> SourceLocation
     ) throws(UnreadableYAML) -> [RawValue] {
+        // libyaml would refuse such bytes in a comment too.
+        let text = String(decoding: utf8, as: UTF8.self)
         // libyaml compares each of these directives with all others before it gives an event.
         let hasTooManyDirectives = text.withCString { start in
             sequence(first: start) { rest in strstr(rest, "%TAG").map { UnsafePointer($0) + 1 } }
@@ -47,6 +54,7 @@ struct YAMLReader: ~Copyable {
         }
         if hasTooManyDirectives { throw UnreadableYAML(location(1), "the YAML has too many %TAG directives") }
         var reader = YAMLReader(text, dialect, location)
+        reader.hasStrayBytes = String(validating: utf8, as: UTF8.self) == nil
         return try reader.documents()
     }
 
@@ -116,6 +124,9 @@ struct YAMLReader: ~Copyable {
             let scalar = event.data.scalar
             try count(Extent(bytes: scalar.length))
             let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+            if hasStrayBytes, text.isGarbled {
+                throw UnreadableYAML(here, "the text is not UTF-8: \(TextEncoding.remedy)")
+            }
             let isNothing = scalar.style == YAML_PLAIN_SCALAR_STYLE && Self.nulls.contains(text)
             if !isNothing { value.content = .text(text) }
         }
@@ -208,6 +219,7 @@ struct YAMLReader: ~Copyable {
         let lines = input.split(separator: UInt8(ascii: "\n"), maxSplits: line + 1, omittingEmptySubsequences: false)
             .prefix(line + 1).suffix(20).map { String(decoding: $0.prefix(200), as: UTF8.self) }
         guard let text = lines.last else { return nil }
+        if text.utf8.contains(0) { return TextEncoding.remedy }
         if text.hasPrefix("```") { return "remove the ``` of Markdown" }
         if text.prefix(while: \.isWhitespace).contains("\t") { return "indent with spaces, not with tabs" }
         if text.contains(Self.bareAddress) { return "put the address in quotes" }
