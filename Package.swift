@@ -30,6 +30,7 @@ let base: [Target] = [
     .module(.base, "PhiPlainText", settings: .computing),
     // The calls of Linux and of its C library.
     .module(.base, "PhiPlatform", ["PhiCLinux", "PhiPlainText"], folder: "Platform/System"),
+    .target(name: "PhiCListenerHooks", path: "Sources/Base/C/CListenerHooks", publicHeadersPath: "."),
     .target(name: "PhiCRandomFill", path: "Sources/Base/Platform/CRandomFill"),
     .target(name: "PhiCReplacements", path: "Sources/Base/Platform/CReplacements"),
     .module(.base, "PhiPlatformFoundation", folder: "Platform/Foundation"),
@@ -144,8 +145,8 @@ let services: [Target] = [
     .module(
         .services, "PhiReceivingService",
         [
-            "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform", "PhiRoles",
-            "PhiZeroMQ", .logging, .serviceLifecycle,
+            "PhiAccrual", "PhiCListenerHooks", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform",
+            "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiConfiguration",

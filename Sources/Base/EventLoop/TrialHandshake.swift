@@ -49,8 +49,8 @@ package enum TrialHandshake: Hashable, Sendable {
         }
 
         guard let connection = try receive()?.first else { return nil }
-        // The signature and the major version make the peer send its whole greeting.
-        try socket.send([connection, [0xFF, 0, 0, 0, 0, 0, 0, 0, 1, 0x7F, 3]])
+        // The signature and the major version make the peer send its whole greeting. One that refuses this user has closed already.
+        _ = try? socket.send([connection, [0xFF, 0, 0, 0, 0, 0, 0, 0, 1, 0x7F, 3]])
         var greeting: [UInt8] = []
         while greeting.count < 64 {
             guard let bytes = try receive()?.last, !bytes.isEmpty else { return nil }

@@ -57,6 +57,14 @@ extension Endpoint {
     }
     var isDualStack: Bool { host == "*" || isLocalhost }
 
+    /// The names of the system's sockets that listen, after binding this endpoint gave `bound`.
+    package func listenerNames(_ bound: Endpoint) -> [SocketName] {
+        if transport == "ipc" { return [.unix(String(bound.address.dropFirst("ipc://".count)))] }
+        guard let host = bound.numericHost, let port = bound.port else { return [] }
+        let hosts = isDualStack ? [host, .ipv6(isLoopback: isLocalhost)] : [host]
+        return hosts.map { .tcp($0, port: port) }
+    }
+
     /// The endpoint at each address of its host. Blocks for at most `time`; empty if the name has no answer by then.
     package func resolved(within time: Duration) -> [Endpoint] {
         guard let hostName else { return [self] }

@@ -20,6 +20,8 @@ public struct HandshakeFailure: Error, Hashable, Sendable, CustomStringConvertib
 
     public var description: String {
         switch cause {
+        case .keyMissing where !endpoint.isRemote:
+            "\(endpoint) requires a key from this user: use sudo or the detector's Unix group, run 'phi join', or add --key and --server-key"
         case .keyMissing: "\(endpoint) requires a key: add --key and --server-key, or set PHI_KEY and PHI_SERVER_KEY"
         case .keyUnexpected:
             "\(endpoint) uses no keys, but this program has one: give the service a key, or remove --key and PHI_KEY here"

@@ -1,11 +1,12 @@
 import HTTPTypes
 import PhiConfiguration
+import PhiEventLoop
 import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiRoles
 import Synchronization
 
-/// Decides who may make a request: by its bearer token (RFC 6750), and by the site that made a browser send it. No token reaches a log.
+/// Decides who may make a request: by its bearer token (RFC 6750), by its user on this machine, and by the site that made a browser send it. No token reaches a log.
 struct Admission: Sendable {
     enum Need: Sendable {
         /// Health checks, under any name of the host.
@@ -25,9 +26,13 @@ struct Admission: Sendable {
     var hasTokens: Bool { access.rules.hasTokens }
 
     /// A token that is sent is checked, even where none is needed.
+    /// - Parameter errand: What is a problem if a user of this machine is refused.
     /// - Returns: Its holder; nil without one.
-    func admit(_ request: HTTPRequest, needing need: Need, from address: String?) throws(Failure) -> AccessRules.Holder?
-    {
+    func admit(
+        _ request: HTTPRequest, needing need: Need, from caller: Caller,
+        for errand: () -> LocalUsers.Errand? = { nil }
+    ) throws(Failure) -> AccessRules.Holder? {
+        let address = caller.address
         func refusal(_ status: HTTPResponse.Status, by name: String? = nil, _ reason: String) -> Failure {
             access.audit.refuse(
                 .token, by: name, at: address, "Refused an HTTP request from \(address ?? "localhost"): \(reason).")
@@ -66,7 +71,10 @@ struct Admission: Sendable {
                     "a change needs a token, and the detector has none: \(adviceOnTokens)"
                 )
             }
-            guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else { return nil }
+            guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else {
+                if let objection = objection(to: caller, for: errand) { throw refusal(.unauthorized, objection) }
+                return nil
+            }
             throw refusal(
                 .unauthorized,
                 "a token is required: make one with '\(commandForTokens)', and send the header 'Authorization: Bearer TOKEN'"
@@ -97,6 +105,24 @@ struct Admission: Sendable {
             throw refusal(.forbidden, by: holder.name, reason)
         }
         return holder
+    }
+
+    /// The errand of a caller that asks for the metrics.
+    func scrape(by caller: Caller) -> LocalUsers.Errand { .scrape(by: caller.identity(among: access.localUsers).user) }
+    func noteScrape(by caller: Caller) { access.localUsers.noteAdmission(of: scrape(by: caller)) }
+
+    /// Why a program on this machine needs a token; nil if it needs none.
+    private func objection(to caller: Caller, for errand: () -> LocalUsers.Errand?) -> String? {
+        guard access.checksLocalUsers else { return nil }
+        let identity = caller.identity(among: access.localUsers)
+        if identity.isTrusted { return nil }
+        let errand = errand()
+        let rights = if case .report(let node) = errand { node.group } else { "--subscriber" }
+        let advice = access.settings.listen == nil ? adviceOnTokens : "make one with '\(commandForTokens) \(rights)'"
+        let remedy = "\(advice), and send the header 'Authorization: Bearer TOKEN'"
+        let objection = access.localUsers.demand("token", of: identity.user, remedy: remedy)
+        if let errand { access.localUsers.noteRefusal(of: errand, because: objection, at: MonotonicClock.now) }
+        return objection
     }
 
     /// Only a detector with `listen` has invitations.

@@ -90,7 +90,7 @@ package final class HTTPServer: Sendable {
                     if let url {
                         await pings.response(
                             to: request.head, at: url, body: body, age: await channel.timeSinceLastByte,
-                            from: channel.remoteAddress?.ipAddress)
+                            from: Caller(of: channel))
                     } else {
                         await routes.response(to: request.head, body: body, on: channel)
                     }

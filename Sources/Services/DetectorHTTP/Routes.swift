@@ -91,8 +91,11 @@ struct Routes: Sendable {
     private func answer(_ route: Route, _ request: HTTPRequest, _ body: [UInt8], _ channel: any Channel) async throws
         -> Response
     {
-        let address = channel.remoteAddress?.ipAddress
-        let sender = try admission.admit(request, needing: route.need, from: address)
+        let caller = Caller(of: channel)
+        let address = caller.address
+        let sender = try admission.admit(request, needing: route.need, from: caller) {
+            if case .metrics = route { admission.scrape(by: caller) } else { nil }
+        }
         guard route.methods.contains(request.method) else {
             connections.count(.unknownMethod)
             let methods = route.methods.map(\.rawValue)
@@ -107,6 +110,7 @@ struct Routes: Sendable {
         case .live: return Response(failure: detector.health.livenessFailure)
         case .ready: return Response(failure: detector.health.readinessFailure)
         case .metrics:
+            admission.noteScrape(by: caller)
             let format = ExpositionFormat(accepting: request.headerFields[.accept])
             return Response(.ok, format.contentType, await scrapes.body(in: format))
         case .page(let file), .file(let file): return file.response()
@@ -114,7 +118,7 @@ struct Routes: Sendable {
             return Response(
                 json: try await api.answer(operation, Parameters(of: request.path), body: body, of: sender, at: address)
             )
-        case .events: return try await listen(request, channel)
+        case .events: return try await listen(request, from: caller, channel)
         case .unknown:
             connections.count(.unknownPath)
             throw ControlError(
@@ -123,7 +127,7 @@ struct Routes: Sendable {
         }
     }
 
-    private func listen(_ request: HTTPRequest, _ channel: any Channel) async throws -> Response {
+    private func listen(_ request: HTTPRequest, from caller: Caller, _ channel: any Channel) async throws -> Response {
         guard let monitor = detector.monitor else {
             // `EventSource` connects again after a stream that ends, but never after another status (WHATWG HTML, section 9.2.3).
             return Response(.ok, "text/event-stream", ByteBuffer(string: "retry: 1000\n\n"))
@@ -131,7 +135,7 @@ struct Routes: Sendable {
         let options = try StreamOptions(
             Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
         let body = try await stream(
-            options, for: request, from: channel.remoteAddress?.ipAddress, isInCluster: monitor.isInCluster)
+            options, for: request, from: caller, isInCluster: monitor.isInCluster)
         if request.method == .get {
             try await connections.addListener(channel, spareDescriptors: monitor.spareDescriptors)
         }
@@ -140,15 +144,15 @@ struct Routes: Sendable {
         return response
     }
 
-    private func stream(_ options: StreamOptions, for request: HTTPRequest, from address: String?, isInCluster: Bool)
+    private func stream(_ options: StreamOptions, for request: HTTPRequest, from caller: Caller, isInCluster: Bool)
         async throws -> ResponseBody
     {
         let sender = { @Sendable in
-            try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)
+            try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: caller)
         }
         if options.wantsMembers {
             let stream = try await MemberStream(
-                options, of: detector, sharing: memberUsage, at: address, sender: sender)
+                options, of: detector, sharing: memberUsage, at: caller.address, sender: sender)
             return ResponseBody { writer in
                 var stream = stream
                 try await stream.run { try await writer.write($0) }

@@ -12,11 +12,15 @@ struct SenderAdmission: Sendable {
     /// What is sent, for messages: `ping` or `heartbeat`.
     let noun: String
 
+    /// - Parameter node: For which the request is; nil if its URL is invalid.
     /// - Returns: Nil if the request needs no token, and has none.
-    func holder(of request: HTTPRequest, from address: String?) throws(Failure) -> AccessRules.Holder? {
+    func holder(
+        of request: HTTPRequest, from caller: Caller, node: () -> NodeIdentity?
+    ) throws(Failure) -> AccessRules.Holder? {
         let need: Admission.Need = request.headerFields[.authorization] != nil && admission.hasTokens ? .token : .read
         do {
-            if let holder = try admission.admit(request, needing: need, from: address) { return holder }
+            let holder = try admission.admit(request, needing: need, from: caller) { node().map { .report($0) } }
+            if let holder { return holder }
         } catch {
             if let token = request.headerFields[.authorization]?.split(separator: " ").last {
                 access.noteRefusal(of: BearerToken(String(token)))
@@ -26,7 +30,9 @@ struct SenderAdmission: Sendable {
         // Any site can make a browser load a URL, also by a redirect, after which the request seems to come from no site.
         let language = request.headerFields[.acceptLanguage]
         guard ["Sec-Fetch-Site", "Origin", "Referer"].allSatisfy({ request[field: $0] == nil }), language ?? "*" == "*"
-        else { throw refusal(.forbidden, at: address, "a browser cannot send a \(noun) without a token: use curl") }
+        else {
+            throw refusal(.forbidden, at: caller.address, "a browser cannot send a \(noun) without a token: use curl")
+        }
         return nil
     }
 

@@ -41,6 +41,7 @@ extension AccessControl {
     /// The node was heard at an endpoint that needs no key, so its former key no longer matters.
     package func noteAdmissionWithoutKey(of node: NodeIdentity) {
         senders.book.withLock { if $0[node] != nil { $0.forget(node) } }
+        localUsers.noteAdmission(of: .report(node))
     }
 
     /// - Returns: The reason, if the node is suspected and refused.

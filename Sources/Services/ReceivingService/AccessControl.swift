@@ -95,6 +95,33 @@ package final class AccessControl: Sendable {
     /// Rises after a key has lost a topic, and before `audit` has the notice of it.
     package var revokedWatchers: Int { revocations.load(ordering: .acquiring) }
 
+    /// Whether loopback is no credential. The key that `listen` makes does not count: it admits no one before the first invitation.
+    package var checksLocalUsers: Bool {
+        guard !settings.isInsecure else { return false }
+        if key != nil, !settings.isKeyOnlyForListen { return true }
+        // A role file that cannot be read may list keys.
+        return current.withLock { $0.rules.hasCredentials || !$0.problems.isEmpty }
+    }
+    package var localUsers: LocalUsers { problems.localUsers }
+
+    /// Who may connect to the port for events or requests, at an endpoint without keys. Nil if the service can never check that.
+    package func ruleForLocalUsers(at port: ServicePort) -> ListenerGate.Rule? {
+        guard settings.mayCheckLocalUsers else { return nil }
+        return { [self] connection in
+            guard checksLocalUsers else { return true }
+            let user = localUsers.owners.owner(ofPeerOf: connection)
+            if localUsers.trusts(user) { return true }
+            // A check of the port has closed its socket by now, and is no refusal.
+            guard let user else { return false }
+            let remedy = settings.listen == nil ? "see 'phi keygen --help'" : "make one with 'phi invite'"
+            audit.refuse(
+                .handshake, by: nil, at: "user \(user.id)",
+                "Refused a connection at the port for \(port.rawValue), because \(localUsers.demand("key", of: user, remedy: remedy))."
+            )
+            return false
+        }
+    }
+
     package var status: SecurityStatus {
         var status = SecurityStatus()
         (status.key, status.insecure) = (key?.publicKey.fingerprint, settings.isInsecure)
@@ -163,7 +190,9 @@ package final class AccessControl: Sendable {
                 return
             }
             new.rules.apply(folder?.files ?? [:], revoked: folder?.revoked ?? [], at: now)
+            let wasOpen = !checksLocalUsers
             current.withLock { $0 = new }
+            if wasOpen, checksLocalUsers { ListenerGate.applyRulesAgain() }
             changes.add(1, ordering: .releasing)
             if new.rules.hidesTopics(after: old.rules) { revocations.add(1, ordering: .releasing) }
             for problem in new.problems where readingAll || !old.problems.contains(problem) {

@@ -10,9 +10,10 @@ import PhiZeroMQ
 package final class Authenticator: Sendable {
     private let thread: ServiceThread
 
-    /// Starts, and proves that a stranger is refused. Nil if the service uses no keys.
-    /// - Throws: `InvalidSecurity` if the proof fails.
+    /// Starts, and proves that strangers and other users are refused. Nil if the service uses no keys.
+    /// - Throws: `InvalidSecurity` if a proof fails.
     package init?(for access: AccessControl, in context: Context) throws {
+        if access.settings.mayCheckLocalUsers { try ListenerGate.proveRefusal(in: context) }
         guard let key = access.key else { return nil }
         let (stopping, stranger) = (try WakeUp(), try CurveSecretKey())
         let socket = try Socket(.reply, in: context)

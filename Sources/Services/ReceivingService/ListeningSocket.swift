@@ -16,13 +16,19 @@ package struct ListeningSocket: ~Copyable {
     /// Not before this instant are the endpoints bound anew.
     private var bindsAt = Instant(nanoseconds: .min)
     private let open: @Sendable () throws(ZeroMQError) -> Socket
+    private let gate: ListenerGate
 
     /// Time between two resets in which peers may connect.
     private static let period: Duration = .seconds(60)
 
-    /// - Parameter open: Makes the socket with its options. Called again for each reset.
-    package init(_ open: @escaping @Sendable () throws(ZeroMQError) -> Socket) throws(ZeroMQError) {
+    /// - Parameters:
+    ///   - rule: For the endpoints without keys. Nil admits every peer.
+    ///   - open: Makes the socket with its options. Called again for each reset.
+    package init(
+        admitting rule: ListenerGate.Rule? = nil, opening open: @escaping @Sendable () throws(ZeroMQError) -> Socket
+    ) throws(ZeroMQError) {
         socket = try open()
+        gate = ListenerGate(admitting: rule)
         self.open = open
     }
 
@@ -30,7 +36,7 @@ package struct ListeningSocket: ~Copyable {
 
     package mutating func bind(to endpoints: [Endpoint]) throws(ZeroMQError) {
         for endpoint in endpoints {
-            let resolved = try socket.serve(at: endpoint, among: endpoints)
+            let resolved = try gate.serve(socket, at: endpoint, among: endpoints)
             bound.append(resolved)
             rebindings.append(endpoint.rebinding(resolved))
         }

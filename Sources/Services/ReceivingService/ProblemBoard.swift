@@ -46,6 +46,7 @@ package final class ProblemBoard: Sendable {
     private static let memoryOfNeighbours = Duration.seconds(30)
 
     private let state = Mutex(State())
+    package let localUsers = LocalUsers()
 
     package init() {}
 
@@ -99,6 +100,7 @@ package final class ProblemBoard: Sendable {
     }
 
     package func noteAdmission(of node: NodeIdentity, holder: String) {
+        localUsers.noteAdmission(of: .report(node))
         state.withLock { state in
             guard !state.refusals.isEmpty else { return }
             state.refusals = state.refusals.filter { _, refusal in
@@ -123,11 +125,15 @@ package final class ProblemBoard: Sendable {
         }
     }
 
-    func removeRefusals() { state.withLock { $0.refusals = [:] } }
+    func removeRefusals() {
+        state.withLock { $0.refusals = [:] }
+        _ = localUsers.forgetRefusals { _ in true }
+    }
 
     /// - Returns: Whether there were any.
     package func forgetRefusals(of isChosen: (NodeIdentity?) -> Bool) -> Bool {
-        state.withLock { state in
+        let hadLocal = localUsers.forgetRefusals(of: isChosen)
+        return state.withLock { state in
             let chosen = state.refusals.filter { isChosen($0.value.node) }
             for (sender, refusal) in chosen {
                 if refusal.isRepeated {
@@ -136,7 +142,7 @@ package final class ProblemBoard: Sendable {
                     state.refusals[sender] = nil
                 }
             }
-            return !chosen.isEmpty
+            return hadLocal || !chosen.isEmpty
         }
     }
 
@@ -153,6 +159,6 @@ package final class ProblemBoard: Sendable {
             $0.end > now && !$0.isDismissed && ($0.node != nil || $0.isRepeated)
         }
         let problems = Array(state.lasting.values) + refusals.map { Problem(.refusedSender, $0.text, about: $0.node) }
-        return problems.sorted { $0.text < $1.text }
+        return (problems + localUsers.problems(at: now)).sorted { $0.text < $1.text }
     }
 }

@@ -79,6 +79,8 @@ package struct AccessRules: Sendable {
 
     package func isRevoked(_ token: BearerToken) -> Bool { !revoked.isEmpty && revoked.contains(token.fingerprint) }
 
+    /// Whether any key, token, or secret was given out. One that has expired or was revoked counts too.
+    package var hasCredentials: Bool { !listed.isEmpty || !revoked.isEmpty }
     package var hasTokens: Bool { !tokens.isEmpty }
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
     package subscript(number: Int?) -> Holder? { number.flatMap { holders.indices.contains($0) ? holders[$0] : nil } }

@@ -84,6 +84,22 @@ package struct KeyFolder {
         return try InvitedKeys(in: roles == ownRoles ? [roles] : [roles, ownRoles], revocations, waits: waits)
     }
 
+    /// Whether the role files of the detector's last start list a key, a token, or a secret, or one was revoked.
+    package var hasCredentials: Bool {
+        get throws {
+            let folders = [try read().roles, ownRoles].map { RoleFolder(toleratingProblemsAt: $0) }
+            let hasLines = folders.contains { $0.files.values.contains { !$0.lines.isEmpty } }
+            return hasLines || (try? revocations.read().isEmpty) == false
+        }
+    }
+
+    /// The name of the Unix group with which the detector has run; nil for that of root.
+    package var detectorGroup: String? {
+        var status = stat()
+        guard stat(listenFile, &status) == 0, status.st_gid != 0 else { return nil }
+        return UserGroup(id: status.st_gid)?.name
+    }
+
     /// What the detector has left at its last start.
     package func read() throws -> (address: DetectorAddress, key: CurvePublicKey, roles: String) {
         guard let text = readText(of: listenFile, size: 8192) else {

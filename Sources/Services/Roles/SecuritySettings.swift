@@ -30,6 +30,9 @@ package struct SecuritySettings: Hashable, Sendable {
 
     package init() {}
 
+    /// Whether the service can get keys, and then has ZeroMQ endpoints at which only the user of a peer decides.
+    package var mayCheckLocalUsers: Bool { roles != nil && !isInsecure && (key == nil || isKeyOnlyForListen) }
+
     /// Where a user finds a role file, for advice.
     package func place(of role: Role) -> String {
         areRolesOnlyForListen

@@ -2,7 +2,7 @@
 package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
     package let isIPv6: Bool
     /// In network order; the first four bytes for IPv4.
-    private let bytes: SIMD16<UInt8>
+    let bytes: SIMD16<UInt8>
 
     /// - Parameter text: Such as `10.0.0.5` or `::1`. Nil for other texts, such as a name.
     package init?(_ text: String) {

@@ -111,7 +111,19 @@ struct InviteCommand: ParsableCommand {
         for word in nodes where ["list", "revoke", "operator", "subscriber"].contains(word) {
             Console.warn("this invites a group with the name \(word): for the option, write 'phi invite --\(word)'")
         }
+        let isFirst = try !folder.hasCredentials
         if http { try inviteByHTTP(in: keys, folder) } else { try inviteWithKey(in: keys, folder) }
+        if isFirst { explainLocalAccess(toGroup: folder.detectorGroup) }
+    }
+
+    private func explainLocalAccess(toGroup group: String?) {
+        let trusted = group.map { "root, the detector's user, and the group \($0)" } ?? "root and the detector's user"
+        let option = state.map { " --state \($0)" } ?? ""
+        Console.note(
+            "The detector has keys now. On this machine, only \(trusted) get in without one. Other users keep the health checks, and heartbeats over ZeroMQ."
+        )
+        Console.note("Their jobs that ping by HTTP need a token: 'phi invite --http jobs\(option)'.")
+        Console.note("Prometheus needs one too: 'phi invite --http --subscriber --name prometheus\(option)'.")
     }
 
     private var purpose: Invitation.Purpose {

@@ -26,6 +26,7 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
     private let batches: CallBatches
     private var state = State.idle
     private var body: [UInt8] = []
+    private var caller: Caller?
     private var lastChecked: HeartbeatRoute.Checked?
 
     private static let ok = ByteBuffer(staticString: "OK\n")
@@ -61,7 +62,9 @@ final class HeartbeatHandler: ChannelInboundHandler, RemovableChannelHandler {
             return pass(checked, isRepeated: true, context)
         }
         do {
-            let checked = try route.check(request, body: body, from: context.remoteAddress?.ipAddress)
+            let caller = self.caller ?? Caller(of: context.channel)
+            self.caller = caller
+            let checked = try route.check(request, body: body, from: caller)
             lastChecked = checked
             pass(checked, isRepeated: false, context)
         } catch {

@@ -25,12 +25,15 @@ struct HeartbeatRoute: Sendable {
         senders = SenderAdmission(admission: admission, access: access, noun: "heartbeat")
     }
 
-    func check(_ request: HTTPRequest, body: [UInt8], from address: String?) throws -> Checked {
+    func check(_ request: HTTPRequest, body: [UInt8], from caller: Caller) throws -> Checked {
         guard [.get, .head, .post].contains(request.method) else {
             throw Failure(.methodNotAllowed, .unknownRequest, "this method is not allowed: use GET, HEAD, or POST")
         }
         let rules = senders.access.version
-        let holder = try senders.holder(of: request, from: address)
+        let address = caller.address
+        let holder = try senders.holder(of: request, from: caller) {
+            try? HeartbeatURL.call(to: request.path ?? "", body: body).node.identity
+        }
         var call = try HeartbeatURL.call(to: request.path ?? "", body: body)
         call.address = address
         call.isForwarded = request.isForwarded

@@ -20,12 +20,12 @@ struct PingRoutes: Sendable {
     }
 
     /// - Parameter age: For how long the request has waited in the system's queues.
-    func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from address: String?) async
+    func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from caller: Caller) async
         -> Response
     {
         var response: Response
         do {
-            let isCreated = try await accept(request, at: url, body: body, age: age, from: address)
+            let isCreated = try await accept(request, at: url, body: body, age: age, from: caller)
             let hasLostStore = detector.monitor?.hasLostStore == true
             response = url.dialect.success(isCreated: isCreated, hasLostStore: hasLostStore)
         } catch {
@@ -39,17 +39,19 @@ struct PingRoutes: Sendable {
     }
 
     /// - Returns: Whether the client asked to create a node, and that is new.
-    private func accept(_ request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from address: String?)
+    private func accept(_ request: HTTPRequest, at url: PingURL, body: [UInt8], age: Duration, from caller: Caller)
         async throws
         -> Bool
     {
         guard [.get, .head, .post].contains(request.method) || url.dialect == .kuma && request.method != .options else {
             throw Failure(.methodNotAllowed, .unknownRequest, "this method is not allowed: use GET, HEAD, or POST")
         }
+        let address = caller.address
         // The secret may be revoked while the ping is delivered.
         let owner = url.secret.flatMap { access.rules[pingSecret: $0] }
         let target = try url.secret.map { try self.target(of: $0, from: address) }
-        let holder = target == nil ? try senders.holder(of: request, from: address) : nil
+        let node = { try? url.request(for: nil, body: [], agent: nil).ping?.node.identity }
+        let holder = target == nil ? try senders.holder(of: request, from: caller, node: node) : nil
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
         var isNew = false
         if let ping = asked.ping {

@@ -23,7 +23,7 @@ struct EventSockets: ~Copyable {
         events eventEndpoints: [Endpoint], control controlEndpoints: [Endpoint], replies: Int,
         delivered: DeliveredBytes = DeliveredBytes(), access: AccessControl = .localOnly, in context: Context
     ) throws(ZeroMQError) {
-        var events = try ListeningSocket { () throws(ZeroMQError) in
+        var events = try ListeningSocket(admitting: access.ruleForLocalUsers(at: .events)) { () throws(ZeroMQError) in
             let socket = try Socket(.xpublish, in: context)
             // A subscriber that is this far behind loses events, detects that by their numbers, and requests them.
             try socket.set(.sendHighWaterMark, to: 10_000)
@@ -34,7 +34,7 @@ struct EventSockets: ~Copyable {
             if access.key != nil { try WatcherGate.prepare(socket) }
             return socket
         }
-        var control = try ListeningSocket { () throws(ZeroMQError) in
+        var control = try ListeningSocket(admitting: access.ruleForLocalUsers(at: .control)) { () throws(ZeroMQError) in
             let socket = try Socket(.router, in: context)
             try socket.set(.routerMandatory, to: 1)  // otherwise replies to a client that is gone are lost unnoticed
             // Replies may be long: `WaitingReplies` keeps the others, with a limit on their size.
