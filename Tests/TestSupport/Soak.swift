@@ -9,7 +9,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 36, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
     case cable  // pulls the cable between a detector and 200 nodes, and puts it back: once, or ten times for up to 20 s
-    case claims  // runs 'phi lead' as twins, with --job, and without rights; in full also cut off, and beside 0.7.0
+    case claims  // runs 'phi lead' as twins, with --job, and without rights; in full also cut off
     case cluster  // replaces the sender of a cluster; in full all three detectors, and etcd fails and fills up
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times

@@ -10,27 +10,23 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from etcd import Etcd, below
 from harness import Program, until
 from live import ROOT, Cable, Run
-from packaged.earlier import earlier_program
 from served import HTTPDetector
 
 PREFIX = "/phi/shop/"
 SLOW = "--level=suspect=mistakes=1/1d,after=10m"
 JOB = f"""echo "$PHI_LEADER $PHI_LEADER_TOKEN" >>starts; exec '{ROOT}/examples/fleet/job.sh' jobs.db"""
-LAST_RELEASE_WITHOUT_CLAIMS = "d0d409fd"
 
 
 class Site:
     """A detector that writes its alerts to a file, and the nodes a and b, of which a leads."""
 
-    def __init__(self, run: Run, program: Path | None = None) -> None:
+    def __init__(self, run: Run) -> None:
         self.run, self.etcd = run, Etcd(run, 1, "--bcrypt-cost=4")
         (run.folder / "phi.yaml").write_text("notify: [{exec: 'cat >> pages'}]")
         (run.folder / "password").write_text("secret\n")
         for name in ("starts", "pages"):
             (run.folder / name).touch()
-        present, run.phi = run.phi, str(program or run.phi)
         self.detector = HTTPDetector(run, "--config=phi.yaml", "--cluster=shop", self.etcd.option, *self.login("root"), SLOW)
-        run.phi = present
         for name in "ab":
             self.detector.beat(f"g/{name}")
             until("the node", lambda name=name: name in self.etcd.values(PREFIX + "present/g/"))
@@ -39,9 +35,9 @@ class Site:
     def login(user: str) -> list[str]:
         return [f"--etcd-user={user}", "--etcd-password-file=password"]
 
-    def lead(self, node: str, *options: str, cable: Cable | None = None, program: Path | None = None) -> Program:
+    def lead(self, node: str, *options: str, cable: Cable | None = None) -> Program:
         etcd = f"--etcd=http://{cable.addresses[0]}" if cable else self.etcd.option
-        lead: Program = self.run.start(program or self.run.phi, "lead", "--cluster=shop", etcd, "--group=g", f"--node={node}", f"--exec={JOB}",
+        lead: Program = self.run.start(self.run.phi, "lead", "--cluster=shop", etcd, "--group=g", f"--node={node}", f"--exec={JOB}",
                                        *options, *["--start-delay=0s"] * self.run.short)
         return lead
 
@@ -209,34 +205,5 @@ def other_command(run: Run) -> None:
     until("the end of the warning", lambda: site.warnings("closed"))
 
 
-def absence(run: Run) -> None:
-    """the only candidate stays away until a process of version 0.7.0 has taken over, and then returns"""
-    earlier = earlier_program(run.folder / "source", LAST_RELEASE_WITHOUT_CLAIMS)
-    site = Site(run)
-    first = site.lead("a")
-    site.lead("b", program=earlier)
-    site.await_job(1, "a", "the start")
-    first.stop()
-    site.await_job(2, "b", "the end of the candidate")
-    site.lead("a")
-    site.await_job(3, "a", "its return")
-
-
-def mixed(run: Run) -> None:
-    """the nodes are upgraded from version 0.7.0 before their detector"""
-    earlier = earlier_program(run.folder / "source", LAST_RELEASE_WITHOUT_CLAIMS)
-    site = Site(run, earlier)
-    old = site.lead("a", program=earlier)
-    site.lead("b")
-    site.await_job(1, "a", "the start of 0.7.0")
-    old.stop()
-    (run.folder / "starts").write_text("")
-    new = site.lead("a")
-    site.await_job(1, "a", "the upgrade")
-    new.kill()
-    site.lead("a")
-    site.await_job(2, "a", "a kill and a restart")
-
-
 main = Run(__doc__)
-main.main(twins, roles, named_jobs, failed_job, *[] if main.short else [cuts, restarts, idle_leader, other_command, absence, mixed])
+main.main(twins, roles, named_jobs, failed_job, *[] if main.short else [cuts, restarts, idle_leader, other_command])

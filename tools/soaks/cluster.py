@@ -375,8 +375,8 @@ def secrets(run: Run) -> None:
 
 
 def upgrade(run: Run) -> None:
-    """a cluster of version 0.8.0 is upgraded one detector at a time"""
-    site = Site(run, program=earlier_program(run.folder / "source", "b2c2faf2"))
+    """a cluster of the last release is upgraded one detector at a time"""
+    site = Site(run, program=earlier_program(run.folder / "source"))
     site.prepare()
     site.death("n8", "before the upgrade")
     until("the page in etcd", lambda: "acknowledged" in site.call(0, "etcdctl", "get", "/phi/shop/alerts").stdout)

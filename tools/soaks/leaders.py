@@ -297,8 +297,8 @@ def lives(run: Run) -> None:
 
 
 def upgrade(run: Run) -> None:
-    """a cluster of version 0.8.0 is upgraded one detector at a time, and then its leader dies"""
-    present, run.phi = run.phi, str(earlier_program(run.folder / "source", "b2c2faf2"))
+    """a cluster of the last release is upgraded one detector at a time, and then its leader dies"""
+    present, run.phi = run.phi, str(earlier_program(run.folder / "source"))
     world = World(run)
     run.phi = present
     for detector in world.detectors:

@@ -1,7 +1,7 @@
 """Follows docs/how-to/install.md on two virtual machines with a real systemd, and then goes through their second day. It needs root.
 
 With --dist FOLDER, it tests the packages there. With --earlier FOLDER, it upgrades from the packages there, and does not build those
-of version 0.5.0. Each step begins where the one before has ended. The machines are slow, so it judges no times.
+of the last release. Each step begins where the one before has ended. The machines are slow, so it judges no times.
 """
 import argparse
 import json
@@ -187,12 +187,12 @@ class Site:
 
     def upgrade(self) -> None:
         """state, keys, names, and drop-ins outlast an upgrade, and the earlier detector sees a plain goodbye"""
-        self.monitor.run(f"""userdel phi; {INSTALL} earlier/phi_*
+        self.monitor.run(f"""{INSTALL} earlier/phi_*
             mkdir /etc/systemd/system/phi.service.d
             printf '[Service]\\nLoadCredential=url:/etc/phi/slack.url\\n' > /etc/systemd/system/phi.service.d/own.conf
             printf '%s\\n' 'listen: 192.0.2.1' 'notify: [{{slack: "file:/run/credentials/phi.service/url"}}]' >> /etc/phi/phi.yaml
             systemctl daemon-reload; systemctl restart phi; curl -fsS 'localhost:7780/beat/jobs/old?every=1d'""")
-        self.web.run(f"""groupdel phi-agent; {INSTALL} earlier/phi-agent_*; {self.invite("web db").replace("phi ", "phi-beat ")}
+        self.web.run(f"""{INSTALL} earlier/phi-agent_*; {self.invite("web db").replace("phi ", "phi-beat ")}
             echo NODE=named > /etc/default/phi-beat-db; systemctl enable --now phi-beat@web phi-beat@db""")
         self.await_heartbeat()
         self.web.run(f"{INSTALL} phi-agent_*")
