@@ -6,6 +6,7 @@ tests:
     input_series:
       - {series: 'up{job="phi",instance="a"}', values: 1 1 1 0x19 1 1}
       - {series: 'phi_incidents_open{job="phi",instance="a"}', values: 0 1 1 stale _x19 1 0}
+      - {series: 'phi_alert_scope_info{job="phi",instance="a",scope="s"}', values: 1 1 1 stale _x19 1 1}
       - series: 'phi_incident_nodes{job="phi",instance="a",incident="i",kind="domain",subject="rack=2",silenced="false",summary="5 are down"}'
         values: _ 5 stale
       - series: 'phi_incident_nodes{job="phi",instance="a",incident="i",kind="domain",subject="rack=2",silenced="false",summary="7 are down"}'
@@ -16,7 +17,7 @@ tests:
       - expr: *incidents
         eval_time: 2m
         exp_samples: &one
-          - labels: 'ALERTS_FOR_STATE{alertname="PhiIncident",job="phi",instance="a",incident="i",kind="domain",subject="rack=2",severity="critical"}'
+          - labels: 'ALERTS_FOR_STATE{alertname="PhiIncident",job="phi",instance="a",scope="s",incident="i",kind="domain",subject="rack=2",severity="critical"}'
             value: 60
       - {expr: *incidents, eval_time: 20m, exp_samples: *one}
       - {expr: *incidents, eval_time: 23m, exp_samples: *one}
@@ -26,6 +27,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="phi"}', values: 1x9}
+      - {series: 'phi_alert_scope_info{job="phi",scope="s"}', values: 1x9}
       - {series: 'phi_incidents_open{job="phi"}', values: 1x9}
       - {series: 'phi_incident_nodes{job="phi",incident="i",silenced="true"}', values: 1x9}
       - {series: 'phi_receiver_up{job="phi",receiver="slack"}', values: 1 0 0 1}

@@ -4,12 +4,11 @@
 groups:
   - name: phi-incidents
     rules:
-      # The incidents that need a person, with the scope of the detector that reports them. Detectors before version 0.7 have no scope.
+      # The incidents that need a person, with the scope of the detector that reports them.
       - record: scope:phi_incident_nodes:max
         expr: |
           max without (silenced, summary) (phi_incident_nodes{silenced="false"})
             * on (job, instance) group_left (scope) topk by (job, instance) (1, phi_alert_scope_info)
-          or on (job, instance) max without (silenced, summary) (phi_incident_nodes{silenced="false"})
 
       # An incident is one alert, whichever targets report it. The alert keeps the labels of the target that reported it first.
       # The four parts of the rule say:
