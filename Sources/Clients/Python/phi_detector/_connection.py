@@ -169,7 +169,7 @@ class Connection:
         if event == zmq.EVENT_CONNECTED:
             self.problem = "the handshake does not succeed: check that this is the right port, and " + (
                 "that the detector has this server key and lists this client's key in a role file" if self.endpoint.secret_key
-                else "whether the detector requires keys (PHI_KEY and PHI_SERVER_KEY)")
+                else "whether the detector requires keys (PHI_KEY and PHI_SERVER_KEY), or on its own machine its Unix group")
         elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
             self.is_connected = True
             self.problem = ""

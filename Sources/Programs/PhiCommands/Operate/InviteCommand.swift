@@ -20,6 +20,9 @@ struct InviteCommand: ParsableCommand {
             The token is a secret. Whoever has it can do what the invitation allows, until it expires or you revoke it. Both \
             also cut off the machines that have joined with it.
 
+            After the first invitation, other users of this machine need one too, except to send heartbeats over ZeroMQ. Root, the \
+            detector's user, and members of its group need none.
+
             Examples:
             phi invite web 'jobs/web-*' --state fleet
             phi invite --http api --state fleet

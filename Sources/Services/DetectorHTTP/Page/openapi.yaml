@@ -6,7 +6,7 @@ info:
     The HTTP API of `phi detect` and `phi gossip`. Durations are in seconds, and times in UTC. A field whose value is unknown is
     absent or null. Later versions may add fields. An unknown parameter is an error.
 
-    Reading needs a token only beyond loopback. Changes need one on every address.
+    Reading needs a token beyond loopback, and from other users of the machine once the detector has keys. Changes need one on every address.
 servers: [{url: /api/v1}]
 security: [{}, {token: []}]
 paths:
