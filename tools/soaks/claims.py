@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from etcd import Etcd, below
-from harness import Program, until
+from harness import Program, unless_given, until
 from live import ROOT, Cable, Run
 from served import HTTPDetector
 
@@ -37,8 +37,8 @@ class Site:
 
     def lead(self, node: str, *options: str, cable: Cable | None = None) -> Program:
         etcd = f"--etcd=http://{cable.addresses[0]}" if cable else self.etcd.option
-        lead: Program = self.run.start(self.run.phi, "lead", "--cluster=shop", etcd, "--group=g", f"--node={node}", f"--exec={JOB}",
-                                       *options, *["--start-delay=0s"] * self.run.short)
+        lead: Program = self.run.start(self.run.phi, "lead", "--cluster=shop", etcd, "--group=g", f"--node={node}",
+                                       *unless_given(f"--exec={JOB}", options), *options, *["--start-delay=0s"] * self.run.short)
         return lead
 
     def starts(self, file: str = "starts") -> list[tuple[str, int]]:

@@ -159,7 +159,7 @@ class Site:
         wanted = dict.fromkeys([*self.nodes, "daily", "weekly"], "trusted") | dict.fromkeys(("n0", "n1"), "paused") | dict.fromkeys(dead, "suspected")
         self.everywhere(f"the states {wanted}", lambda number: self.states(number) == wanted)
         self.everywhere("the headline", lambda number: self.ask(number, "overview")["headline"]["text"].startswith(f"{len(dead)} of 10 watched nodes"))
-        self.everywhere("the tune", lambda number: "timeout=9s" in self.phi(number, "tune").stdout)
+        self.everywhere("the tune", lambda number: "timeout=9s" in self.phi(number, "tune", "--json").stdout)
         self.everywhere("a failing status", lambda number: self.phi(number, "status").returncode == 1)
         for name in dead:
             self.everywhere(f"{name} in the history", lambda number: "suspected" in self.phi(number, "history", f"--node=web/{name}").stdout)  # noqa: B023
