@@ -32,21 +32,23 @@ extension ConfigurationBuilder {
                 .line(1, of: name),
                 "the file has no receiver: add, for example, notify: [{alertmanager: 'http://localhost:9093'}]")
         case .receiver(let text):
-            let location = SourceLocation.option("--notify")
-            guard let value = Self.mapping(text, at: location) else {
-                return report(
-                    location,
-                    "write a receiver as KIND=VALUE, such as slack=URL, ntfy=URL, or webhook=URL, or as '{slack: URL, repeat: 4h}'"
-                )
-            }
-            ConfigurationKey.notify.codec.parse(&self, value, ConfigurationKey.notify.path)
+            do {
+                let value = try Self.mapping(text, at: .option("--notify"))
+                ConfigurationKey.notify.codec.parse(&self, value, ConfigurationKey.notify.path)
+            } catch { problems.append(error.problem) }
         }
     }
 
-    private static func mapping(_ text: String, at location: SourceLocation) -> RawValue? {
-        if text.hasPrefix("{") { return try? RawValue(yaml: text) { _ in location } }
+    private static func mapping(_ text: String, at location: SourceLocation) throws(UnreadableYAML) -> RawValue {
+        let form =
+            "write a receiver as KIND=VALUE, such as slack=URL, ntfy=URL, or webhook=URL, or as '{slack: URL, repeat: 4h}'"
+        if text.hasPrefix("{") {
+            do { return try RawValue(yaml: text) { _ in location } } catch {
+                throw UnreadableYAML(location, "\(error.problem.sentence); \(form)")
+            }
+        }
         let kind = text.prefix { $0.isLetter }
-        guard text.dropFirst(kind.count).hasPrefix("=") else { return nil }
+        guard text.dropFirst(kind.count).hasPrefix("=") else { throw UnreadableYAML(location, form) }
         let value = RawValue(content: .text(String(text.dropFirst(kind.count + 1))), location: location)
         return RawValue(
             content: .mapping([.init(key: String(kind), location: location, value: value)]), location: location)

@@ -28,7 +28,7 @@ extension RawValue {
     init(variable name: String, _ text: String) throws(UnreadableYAML) {
         do { try self.init(yaml: text) { _ in .variable(name) } } catch {
             let text = text.trimmedSetting
-            let isStructure = text.contains(/^[\[{"'&]|:\s|\n/) && !text.contains(/^\[[0-9A-Fa-f:.]+\]:\S+$/)
+            let isStructure = text.contains(/^[\[{"'&!]|:\s|\n/) && !text.contains(/^\[[0-9A-Fa-f:.]+\]:\S+$/)
             guard !isStructure else { throw error }
             self.init(content: .text(text), location: .variable(name))
         }

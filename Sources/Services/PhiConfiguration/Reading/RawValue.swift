@@ -16,8 +16,6 @@ struct RawValue: Sendable {
     }
     var content: Content
     var location: SourceLocation
-    /// Whether it has a tag of another program, such as `!secret`.
-    var hasForeignTag = false
 
     var isNothing: Bool { if case .nothing = content { true } else { false } }
     var string: String? { if case .text(let text) = content { text } else { nil } }

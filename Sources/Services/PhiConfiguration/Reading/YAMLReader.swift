@@ -102,6 +102,9 @@ struct YAMLReader: ~Copyable {
         guard anchor == nil || dialect != .configuration else {
             throw UnreadableYAML(here, "anchors (&) and aliases (*) are not supported: repeat the value instead")
         }
+        if let tag, !Self.plainTags.contains(tag), dialect != .manifest {
+            throw UnreadableYAML(here, RawValue.adviceOnTags)
+        }
         if event.type == YAML_ALIAS_EVENT {
             guard let (value, extent) = anchor.flatMap({ anchors[$0] }) else {
                 throw UnreadableYAML(here, "invalid YAML: found undefined alias")
@@ -113,7 +116,6 @@ struct YAMLReader: ~Copyable {
         total.depth = 0
         try count(Extent(values: 1, bytes: tag?.utf8.count ?? 0, depth: depth))
         var value = RawValue(content: .nothing, location: here)
-        value.hasForeignTag = tag?.hasPrefix("!") == true && tag != "!"
         switch event.type {
         case YAML_SEQUENCE_START_EVENT:
             var items: [RawValue] = []
@@ -138,6 +140,9 @@ struct YAMLReader: ~Copyable {
         return value
     }
 
+    /// The tags that leave a value as it is written.
+    private static let plainTags = Set(
+        ["str", "int", "float", "bool", "null", "timestamp", "seq", "map"].map { "tag:yaml.org,2002:\($0)" } + ["!"])
     private static let nulls: Set = ["", "~", "null", "Null", "NULL"]
 
     private var properties: (anchor: String?, tag: String?) {
