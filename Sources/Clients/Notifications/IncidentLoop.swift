@@ -108,7 +108,7 @@ package struct IncidentLoop: ~Copyable {
             answerRequests()
             try wait()
         }
-        if !isSaved || !tracker.open.isEmpty || tracker.stalls != savedStalls { save() }
+        if !isSaved || !tracker.open.isEmpty || tracker.hasDroppedNodes || tracker.stalls != savedStalls { save() }
     }
 
     private mutating func wait() throws(ZeroMQError) {
@@ -193,6 +193,8 @@ package struct IncidentLoop: ~Copyable {
         guard reportedDrops != tracker.droppedRevision, start >= nextDropReport else { return }
         host.note(droppedNodes: tracker.droppedNodes(at: start, time: host.time(of: start)))
         reportedDrops = tracker.droppedRevision
+        // No snapshot will have a dropped node whose alert is not due yet.
+        isSaved = false
         nextDropReport = endOfRest(afterWorkSince: start)
     }
 

@@ -23,6 +23,14 @@ package enum ServiceLimit: String, CaseIterable, Hashable, Sendable {
         }
     }
 
+    /// The sentence of the alert about a limit that `refusesNodes`.
+    package func summary(unwatched nodes: String) -> String {
+        let remedy =
+            self == .connections
+            ? "Raise it, or the limit on open files" : "Raise it, or find out who sends the new names"
+        return "The detector cannot watch \(nodes), because \(rawValue) is reached. \(remedy)"
+    }
+
     /// What follows from it.
     package var advice: String {
         switch self {

@@ -38,18 +38,21 @@ package enum Blindness: Hashable, Sendable {
     case movedJobs
     /// A prober can resolve no name, and goes on with the old addresses of its targets.
     case dns
+    /// A limit keeps new nodes out.
+    case limit(ServiceLimit)
 
-    /// The subjects of `lockout`, `refusal`, `expiry`, `unknownRuns`, and `unclaimedLead` begin with these.
+    /// The subjects of `lockout`, `refusal`, `expiry`, `unknownRuns`, `unclaimedLead`, and `limit` begin with these.
     fileprivate static let access = "access/"
     fileprivate static let runs = "unknown-runs/"
     fileprivate static let lead = "unclaimed-lead/"
+    fileprivate static let limits = "limit/"
 
     /// All nodes are still watched during these, but a further fault may end that.
     fileprivate static let lostRedundancy: [Blindness] = [.alone, .missingMember, .impairedMember, .missingEtcdMember]
 
     /// Whether the subject leaves the judgement of all other nodes intact.
     fileprivate static func isAboutSomeNodes(_ subject: String) -> Bool {
-        [access, runs, lead].contains(where: subject.hasPrefix) || subject == movedJobs.subject.name
+        [access, runs, lead, limits].contains(where: subject.hasPrefix) || subject == movedJobs.subject.name
             || subject == dns.subject.name
     }
 }
@@ -90,7 +93,7 @@ extension Incident {
     /// Whether the other detectors of a cluster must learn of it. They see for themselves that a detector has lost etcd.
     package var impairsDetector: Bool { canBeCovered && !isAbout([.alone, .cutOff]) }
 
-    private func isAbout(_ causes: [Blindness]) -> Bool {
+    package func isAbout(_ causes: [Blindness]) -> Bool {
         kind == .blind && causes.contains { $0.subject.name == subject }
     }
 }
@@ -191,8 +194,9 @@ struct BlindSpots: Sendable {
         let subject = Subject(of: incident)
         spots[subject] = Spot(summary: incident.summary, since: now, due: now)
         let summary = "The observer was restarted, and can judge again"
-        // A refused node tries again only every ten seconds.
-        let isRefusal = subject == Blindness.refusal(group: subject.group ?? "").subject
+        // A refused node tries again only every ten seconds, or with its next heartbeat.
+        let isRefusal =
+            subject == Blindness.refusal(group: subject.group ?? "").subject || subject.name.hasPrefix(Blindness.limits)
         end(
             subject, Finding.End(reason: .recovered, summary: summary), at: now,
             delay: isRefusal ? .seconds(60) : IncidentTiming.grace)
@@ -285,6 +289,7 @@ extension Blindness {
         case .unclaimedLead(let group): Subject(.blind, Self.lead + group, group: group)
         case .movedJobs: Subject(.blind, "moved-jobs")
         case .dns: Subject(.blind, "dns")
+        case .limit(let limit): Subject(.blind, Self.limits + limit.rawValue.dropFirst("limits.".count))
         case .lockout: Subject(.blind, Self.access + "lockout")
         case .refusal(let group): Subject(.blind, Self.access + "refused/\(group)", group: group)
         case .expiry(let group): Subject(.blind, Self.access + "expiring/\(group)", group: group)
@@ -296,7 +301,9 @@ extension Blindness {
         switch self {
         case .stateStore, .lostState, .undecided, .movedJobs: .zero
         case .stalled, .source, .alone, .impairedMember, .lockout, .refusal, .expiry, .unknownRuns, .dns: after
-        case .unclaimedLead: .seconds(30)
+        // A large fleet that starts at once needs some time to get past the limit on new nodes.
+        case .unclaimedLead, .limit(.newNodes): .seconds(30)
+        case .limit: min(after, .seconds(30))
         case .missingMember: max(after, .seconds(45))
         case .missingEtcdMember: max(after, IncidentTiming.reboot)
         case .hold, .overload, .cutOff: max(after, min(after * 4, .seconds(60)))
@@ -322,6 +329,7 @@ extension Blindness {
             "The leader of group \(group) has claimed its jobs, or no 'phi lead' waits for it any more"
         case .movedJobs: "The jobs that have moved are now left to their new shard"
         case .dns: "No prober reports a failure of DNS any more"
+        case .limit(let limit): "The limit \(limit.rawValue) no longer keeps new nodes out"
         case .lockout: "No known node is shut out any more"
         case .refusal(let group): "No node of group \(group) is refused any more"
         case .expiry(let group): "The key of group \(group) is no longer in use by a node that is up"

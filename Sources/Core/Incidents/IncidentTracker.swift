@@ -355,7 +355,7 @@ package struct IncidentTracker: Sendable {
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(
             level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
-            replaced: troubles.savedReplacements, stalls: stalls.times
+            replaced: troubles.savedReplacements, stalls: stalls.times, waiting: troubles.waiting(for: open, moment)
         ).bytes
     }
 
@@ -397,6 +397,7 @@ package struct IncidentTracker: Sendable {
         troubles.restore(replaced: saved.replaced, at: now)
         troubles.fleet.alerts.stalls.adopt(saved.stalls, at: time)
         troubles.removeFormerDuplicates()
+        troubles.restore(waiting: saved.waiting, at: Moment(now: now, time: time))
     }
 
     private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {

@@ -9,8 +9,10 @@ import PhiTuning
 struct NodeTroubles: Sendable {
     typealias Slot = Fleet.Slot
 
-    /// Beyond so many dropped nodes, the one that was dropped first is forgotten.
+    /// So many dropped nodes are always kept.
     static let maxDropped = 10_000
+    /// Further dropped nodes are forgotten so many at a time, because choosing them takes a look at all.
+    private static let maxExcess = 1000
     /// How soon a node is examined again that is due, and waits for the domain of its parent.
     private static let retryInterval = Duration.milliseconds(250)
 
@@ -110,10 +112,7 @@ struct NodeTroubles: Sendable {
             if verdict.verdict == .suspected, settings.isReplaceable(verdict.node) { return }
             if verdict.isTrust || verdict.verdict == .left { replacements.replaced.remove(verdict.node) }
         }
-        guard verdict.verdict != .forgotten else {
-            // Only an operator forgets a node without a cause.
-            return verdict.cause == nil ? forget(verdict.node, at: now) : drop(verdict.node, at: now)
-        }
+        guard verdict.verdict != .forgotten else { return follow(forgetting: verdict, at: now) }
         noteWatched(verdict.node)
         let slot = fleet.slot(for: verdict.node)
         let before = fleet[slot]
@@ -146,6 +145,16 @@ struct NodeTroubles: Sendable {
         noteChange(of: slot, at: now)
         // The warning about a trust that was withheld may be over.
         if before.heardUntil != nil { timers[slot] = now }
+    }
+
+    private mutating func follow(forgetting verdict: NodeVerdict, at now: Instant) {
+        // Only an operator forgets a node without a cause.
+        guard let cause = verdict.cause else { return forget(verdict.node, at: now) }
+        guard cause == Evidence.Cause.displaced.rawValue, let node = self[verdict.node], node.isHeard else {
+            return drop(verdict.node, at: now)
+        }
+        // Only a dead node is displaced. A cluster has no time to vote on the suspicion of a later level.
+        setDropped(NodeVerdict(verdict.node, .suspected, since: verdict.since, labels: node.labels), at: now)
     }
 
     /// Goes through a suspicion of a job that is over, unless the job was paused at its end, or has been since.
@@ -198,7 +207,8 @@ struct NodeTroubles: Sendable {
         rejoinTimers[identity] = timeToRejoin.map { now + $0 }
         dropped[identity] = now
         droppedRevision += 1
-        if dropped.count > Self.maxDropped, let oldest = dropped.popDue(at: now) { forget(oldest, at: now) }
+        guard dropped.count >= Self.maxDropped + Self.maxExcess else { return }
+        for node in excessOfDroppedNodes { forget(node, at: now) }
     }
 
     /// A node that the detector has dropped is followed only for as long as it is in trouble, or may still rejoin.

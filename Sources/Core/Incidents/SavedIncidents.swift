@@ -1,12 +1,14 @@
 import PhiAccrual
 import PhiBinaryCoding
 
-/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 5, and writes version 5.
+/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 6.
+///
+/// Version 6 only adds the `waiting` nodes. Without any, it writes version 5, which the older detectors of a cluster can read too.
 struct SavedIncidents {
-    private static let version: UInt8 = 5
+    private static let version: UInt8 = 6
     private static let savedLosses: [Incident.EndReason] = [.merged, .forgotten, .recovered, .left]
 
-    /// A node of an open incident.
+    /// A node of an open incident, or one that waits for it.
     struct Node {
         var verdict: NodeVerdict
         var pause: Incident.Pause?
@@ -40,10 +42,12 @@ struct SavedIncidents {
     var replaced: [String] = []
     /// By group, when a node last came back from a stall.
     var stalls: [String: Timestamp] = [:]
+    /// The dead nodes that the detector has dropped before their alert was due.
+    var waiting: [Node] = []
 
     var bytes: [UInt8] {
         var writer = BinaryWriter()
-        writer.write(Self.version)
+        writer.write(waiting.isEmpty ? 5 : Self.version)
         writer.write(level) { $0.write($1) }
         writer.write(lastEventTime?.unixNanoseconds)
         writer.write(list: closed) { $0.write(incident: $1) }
@@ -63,6 +67,7 @@ struct SavedIncidents {
             $0.write($1.key)
             $0.write($1.value.unixNanoseconds)
         }
+        if !waiting.isEmpty { writer.write(list: waiting) { $0.write(node: $1) } }
         return writer.bytes
     }
 }
@@ -105,6 +110,7 @@ extension SavedIncidents {
             let group = try reader.text()
             stalls[group] = Timestamp(unixNanoseconds: try reader.integer())
         }
+        for _ in 0..<(version > 5 ? try reader.count(ofBytes: 8) : 0) { waiting.append(try reader.node(of: version)) }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }
 }
@@ -124,17 +130,8 @@ extension SavedIncidents.Open {
         hasLostCause = outage?.hasLostCause ?? false
         onset = outage?.onset
         isPartial = outage?.isPartial ?? false
-        nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map { slot in
-            let node = troubles.fleet[slot]
-            var verdict = NodeVerdict(
-                node.identity, node.verdict, since: node.since, cause: node.cause?.rawValue, labels: node.labels)
-            verdict.failure = node.failure
-            verdict.timeout = .nanoseconds(node.timeout)
-            let series = troubles.fleet.flapping[slot]
-            return SavedIncidents.Node(
-                verdict: verdict, pause: troubles.pause(of: slot, at: moment),
-                failures: series?.savedFailures ?? 0, longestPhase: series?.longestPhase ?? .zero,
-                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
+        nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map {
+            troubles.saved($0, at: moment)
         }
     }
 }
@@ -152,6 +149,36 @@ extension IncidentTracker {
 
 extension NodeTroubles {
     var savedReplacements: [String] { replacements.replaced.map(\.description).sorted() }
+
+    fileprivate func saved(_ slot: Slot, at moment: Moment) -> SavedIncidents.Node {
+        let node = fleet[slot]
+        var verdict = NodeVerdict(
+            node.identity, node.verdict, since: node.since, cause: node.cause?.rawValue, labels: node.labels)
+        verdict.failure = node.failure
+        verdict.timeout = .nanoseconds(node.timeout)
+        let series = fleet.flapping[slot]
+        return SavedIncidents.Node(
+            verdict: verdict, pause: pause(of: slot, at: moment), failures: series?.savedFailures ?? 0,
+            longestPhase: series?.longestPhase ?? .zero, onset: fleet.onsets[slot], failedRun: fleet.failedRuns[slot])
+    }
+
+    /// The dropped nodes that are down, and that none of these outages has.
+    func waiting(for open: [SavedIncidents.Open], _ moment: Moment) -> [SavedIncidents.Node] {
+        guard dropped.count > 0 else { return [] }
+        let alerted = Set(open.lazy.filter { $0.incident.kind != .unstable }.flatMap(\.nodes).map(\.verdict.node))
+        let slots = dropped.keysInOrder.filter { !alerted.contains($0) }.compactMap { fleet.slots[$0] }
+        return slots.filter { fleet[$0].isSuspected }.map { saved($0, at: moment) }
+    }
+
+    mutating func restore(waiting nodes: [SavedIncidents.Node], at moment: Moment) {
+        for node in nodes where self[node.verdict.node]?.isDown != true {
+            setDropped(node.verdict, at: moment.now)
+            guard let slot = fleet.slots[node.verdict.node] else { continue }
+            fleet.onsets[slot] = node.onset
+            fleet.failedRuns[slot] = node.failedRun
+            if let kept = node.pause { pause(node.verdict.node, kept, at: moment) }
+        }
+    }
 
     mutating func restore(replaced names: [String], at now: Instant) {
         replacements.replaced.formUnion(names.compactMap { try? NodeIdentity(writtenAs: $0) })

@@ -18,6 +18,8 @@ struct Timers<Key: Hashable & Sendable>: Sendable {
     var next: Instant? { heap.min?.at }
     var count: Int { entries.count }
     var keys: some Sequence<Key> { entries.keys }
+    /// The earliest first.
+    var keysInOrder: [Key] { entries.values.sorted().map(\.key) }
 
     subscript(key: Key) -> Instant? {
         get { entries[key]?.at }

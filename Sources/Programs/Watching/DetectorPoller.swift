@@ -26,6 +26,8 @@ package final class DetectorPoller: Sendable {
         var labels: [NodeIdentity: [String: String]]?
         /// The carriers that as many detectors find silent as make a verdict; nil if fewer have answered that.
         var silentCarriers: [Carrier]?
+        /// For each limit, which nodes it keeps so many detectors from watching that no verdict is possible; nil if none answered.
+        var unwatched: [ServiceLimit: String]?
         /// The events that were requested with `requestEvents`.
         var missedEvents: [EventMessage] = []
     }
@@ -100,6 +102,7 @@ package final class DetectorPoller: Sendable {
         var dropped: [[DroppedNode]] = []
         var carriers: [[Carrier]] = []
         var alertPauses: [[AlertPause]] = []
+        var limits: [[StatusAnswer.LimitStatus]] = []
         for (index, detector) in detectors.enumerated() {
             do {
                 var client = try ControlClient(endpoint: detector.control)
@@ -107,6 +110,7 @@ package final class DetectorPoller: Sendable {
                 answers.levels = answers.levels ?? status.levels.map(\.name)
                 answers.scopes[index] = status.alertScope
                 alertPauses.append(status.alertPauses ?? [])
+                limits.append(status.limits ?? [])
                 if let silent = status.silentCarriers { carriers.append(silent) }
                 let needsLabels = wanted.needsLabels && answers.labels == nil
                 let paused = wanted.needsPauses || needsLabels ? try Self.nodes(in: .paused, at: &client) : []
@@ -126,6 +130,7 @@ package final class DetectorPoller: Sendable {
             }
         }
         answers.silentCarriers = Self.carriers(inAtLeast: quorum?.required ?? 1, of: carriers)
+        if !limits.isEmpty { answers.unwatched = Self.unwatched(in: limits, required: quorum?.required ?? 1) }
         if !alertPauses.isEmpty { answers.alertPauses = Self.ofMajority(alertPauses) }
         if !pauses.isEmpty { answers.pauses = Self.ofMajority(pauses) }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
@@ -153,6 +158,18 @@ package final class DetectorPoller: Sendable {
     private static func ofMajority(_ lists: [[AlertPause]]) -> [AlertPause] {
         let targets = lists.map { Set($0.map(\.target)) }
         return lists.joined().filter { pause in 2 * targets.count { $0.contains(pause.target) } > lists.count }
+    }
+
+    /// - Parameter required: How many detectors make a verdict.
+    private static func unwatched(in lists: [[StatusAnswer.LimitStatus]], required: Int) -> [ServiceLimit: String] {
+        guard lists.count(where: { $0.allSatisfy { $0.unwatched == nil } }) < required else { return [:] }
+        var summaries: [ServiceLimit: String] = [:]
+        for status in lists.joined() {
+            if let limit = ServiceLimit(rawValue: status.name), summaries[limit] == nil {
+                summaries[limit] = status.unwatched
+            }
+        }
+        return summaries
     }
 
     private static func carriers(inAtLeast required: Int, of lists: [[Carrier]]) -> [Carrier]? {

@@ -75,6 +75,9 @@ package final class SubscriberIncidentHost: IncidentHost {
             if let dropped = answers.dropped { inputs += state.mirror.note(dropped: dropped, at: time) }
             if let carriers = answers.silentCarriers { inputs += state.mirror.note(silentCarriers: carriers) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }
+            if let unwatched = answers.unwatched {
+                inputs += ServiceLimit.allCases.map { .blindness(.limit($0), unwatched[$0]) }
+            }
             if !answers.missedEvents.isEmpty { inputs.append(.missedEvents(answers.missedEvents)) }
             return inputs
         }

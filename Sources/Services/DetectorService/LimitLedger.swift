@@ -27,6 +27,14 @@ final class LimitLedger: Sendable {
         /// What the service keeps on purpose, by the thread that keeps it, in bytes.
         var kept: [Keeper: Int] = [:]
         var subscribers = 0
+        var unwatched = UnwatchedNodes.Report()
+        /// Whether nodes may connect.
+        var isAccepting = true
+
+        func summary(of limit: ServiceLimit) -> String? {
+            guard limit == .connections else { return unwatched.summaries[limit] }
+            return isAccepting ? nil : limit.summary(unwatched: "nodes that are not connected yet")
+        }
     }
     enum Keeper { case detector, eventLog }
     private let state: Mutex<State>
@@ -68,6 +76,14 @@ final class LimitLedger: Sendable {
 
     func note(_ limit: ServiceLimit, used: Int) { state.withLock { $0.entries[limit, default: Entry()].used = used } }
 
+    func note(_ unwatched: UnwatchedNodes.Report) { state.withLock { $0.unwatched = unwatched } }
+
+    /// Which nodes the detector cannot watch because of a limit, as a sentence; nil if there are none.
+    func unwatched(by limit: ServiceLimit) -> String? { state.withLock { $0.summary(of: limit) } }
+
+    /// The same as in `UnwatchedNodes.Report`.
+    var isFullSinceStart: Bool { state.withLock(\.unwatched.isFullSinceStart) }
+
     func refused(_ count: Int = 1, by limit: ServiceLimit, at now: Instant) {
         guard count > 0 else { return }
         state.withLock { state in
@@ -93,6 +109,7 @@ final class LimitLedger: Sendable {
         state.withLock { state in
             state.entries[.connections]?.used = report.connections
             state.subscribers = report.subscribers
+            state.isAccepting = report.isAccepting
             state.entries[.memory]?.used = report.residentBytes
             state.entries[.memory]?.limit = report.memoryLimit
         }
@@ -115,9 +132,11 @@ final class LimitLedger: Sendable {
         state.withLock { state in
             ServiceLimit.allCases.compactMap { limit in
                 state.entries[limit].map { entry in
-                    StatusAnswer.LimitStatus(
+                    var status = StatusAnswer.LimitStatus(
                         name: limit.rawValue, limit: entry.limit, used: entry.used, refused: entry.refused,
                         isRefusing: entry.lastRefusal.map { now - $0 < Self.period } ?? false)
+                    status.unwatched = state.summary(of: limit)
+                    return status
                 }
             }
         }

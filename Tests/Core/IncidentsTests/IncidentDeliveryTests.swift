@@ -146,12 +146,29 @@ private func racks() -> Watch {
         #expect(watch.tracker.open.isEmpty == (forgottenAt > 0))
     }
 
-    @Test mutating func `is one of at most 10,000`() {
-        let names = (0..<10_005).map { "many/n\($0)" }
+    @Test(arguments: [1, 12_000], [101.0, 200])
+    mutating func `keeps its incident in a flood of names, which takes bounded memory`(groups: Int, droppedAt: Double) {
+        watch.set(["db/db-1"], .forgotten, at: 50, cause: "displaced")
+        let names = (0..<12_000).map { "many-\($0 % groups)/n\($0)" }
         watch.set(names, .suspected, at: 100)
-        watch.set(names, .forgotten, at: 200, cause: "displaced")
+        watch.set(names, .forgotten, at: droppedAt, cause: "displaced")
         watch.run(to: 999)
-        #expect(watch.tracker.open.map(\.count) == [1, 10_000])
+        #expect(watch.incident(of: "db/db-1")?.count == 1)
+        #expect((10_000..<11_000).contains(watch.tracker.droppedNodes(at: watch.now, time: watch.time).count))
+    }
+
+    @Test(arguments: [true, false])
+    mutating func `gets its incident on time, although it was dropped before`(restarts: Bool) throws {
+        watch.set(["db/db-1"], .forgotten, at: 2, cause: "displaced")
+        if restarts { try watch.restart(at: 5) }
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [10] && watch.opened.map(\.subject) == ["db/db-1"])
+    }
+
+    @Test mutating func `gets its incident if it is displaced before the level that counts suspects it`() {
+        watch.set(["db/db-2"], .forgotten, at: 100, cause: "displaced")
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["db/db-1", "db/db-2"])
     }
 
     @Test(arguments: [true, false], [true, false])

@@ -287,11 +287,13 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         public var refused: Int64
         /// Whether it refused something within the last minute.
         public var isRefusing: Bool
+        /// Which nodes the detector cannot watch because of it, as a sentence; nil if there are none.
+        public package(set) var unwatched: String?
         package init(name: String, limit: Int?, used: Int?, refused: Int64, isRefusing: Bool) {
             (self.name, self.limit, self.used, self.refused, self.isRefusing) = (name, limit, used, refused, isRefusing)
         }
         private enum CodingKeys: String, CodingKey {
-            case name, limit, used, refused
+            case name, limit, used, refused, unwatched
             case isRefusing = "refusing"
         }
     }

@@ -33,6 +33,9 @@ enum Explanation {
             return "Node removed at the end of its retention. No heartbeat arrived in the last \(silence)."
         // The reason may be a request, also for a live node. After a restart the silence starts at the restart.
         case .forgotten: return "Node removed. No heartbeat arrived in the last \(silence)."
+        case .suspected where evidence.cause == .displaced:
+            return "An earlier level suspects the node, and a new node needs its place. "
+                + "No heartbeat arrived in the last \(silence)."
         case .suspected where evidence.cause == .failureReported:
             return joined("The node was reported as failed.", lastMessage(transition, silence))
         case .suspected where evidence.cause == .notBack:

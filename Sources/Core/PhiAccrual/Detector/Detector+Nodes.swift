@@ -80,18 +80,37 @@ extension Detector {
     /// The slot of a node. If a new node finds no room, another may lose its place. Returns nil if none may.
     mutating func findOrAdd(_ key: NodeKey, at now: Instant, into events: inout [Event]) -> Int? {
         if let known = nodes.slot(of: key) { return known }
-        if nodes.isFull, let slot = displacement.nextSlot(in: nodes, clocks: clocks, at: now) {
-            forget(slot, at: now, cause: .displaced, into: &events)
+        if nodes.isFull, let slot = displacement.firstSlot(in: nodes, clocks: &clocks, at: now) {
+            displace(slot, at: now, into: &events)
         }
         guard let slot = nodes.add(key) else { return nil }
+        addedCount += 1
         clocks.clear(slot, at: now)
         return slot
+    }
+
+    /// The later levels suspect a dead node first. Otherwise their subscribers would never learn of its death.
+    private mutating func displace(_ slot: Int, at now: Instant, into events: inout [Event]) {
+        let before = nodes[slot].state
+        if before.isSuspectedAnywhere {
+            for level in min(before.firstUnsuspectedLevel, nodes.levelCount)..<nodes.levelCount {
+                nodes.suspect(slot, level, because: .displaced, at: now, into: &events)
+            }
+            nodes.emitChanges(slot, since: before, clocks: clocks, at: now, into: &events)
+        }
+        forget(slot, at: now, cause: .displaced, into: &events)
+    }
+
+    /// Whether a new node would get a place now. Asking changes no later answer or event.
+    package mutating func hasRoom(at now: Instant) -> Bool {
+        !nodes.isFull || displacement.firstSlot(in: nodes, clocks: &clocks, at: now) != nil
     }
 
     /// Gives the memory of many forgotten nodes back. Counts as a step: which nodes are sampled depends on the slots.
     mutating func releaseExcess() {
         stepCount &+= 1
         nodes.releaseExcess()
+        displacement.release(clocks: &clocks)
         clocks.release(from: nodes.slots.count)
         closings.recent.forget(slotsFrom: nodes.slots.count)
     }

@@ -15,6 +15,8 @@ package struct Detector: Sendable {
     package internal(set) var heartbeatCounts = HeartbeatCounts()
     /// Number of deadlines and hold checks handled, with or without an event, and of other changes by `advance`.
     package internal(set) var stepCount: UInt64 = 0
+    /// Number of nodes that were added, also in the place of others. No verdict depends on it.
+    package internal(set) var addedCount = 0
     /// Of the nodes that were heard since `dequeueShortestInterval`. No verdict depends on it.
     var shortestInterval = Nanoseconds.max
     var policyChange = PolicyChangeProgress()

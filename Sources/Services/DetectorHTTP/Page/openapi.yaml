@@ -806,6 +806,7 @@ components:
               used: {type: integer}
               refused: {type: integer, description: How often it refused something since the detector started}
               refusing: {type: boolean, description: Whether it refused something within the last minute}
+              unwatched: {type: string, description: Which nodes the detector cannot watch because of it. Absent if there are none}
         state_store:
           type: object
           required: [folder, events]

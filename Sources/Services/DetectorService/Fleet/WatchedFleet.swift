@@ -19,6 +19,7 @@ struct WatchedFleet: ~Copyable {
     private(set) var failures = FailureReasons()
     var probes = ProbeRecords()
     var hosts = HostAnswers()
+    var unwatched = UnwatchedNodes()
     private(set) var addresses = NodeAddresses()
     private var expected = ExpectedNodes()
     private var events: [Event] = []
@@ -88,7 +89,10 @@ struct WatchedFleet: ~Copyable {
         let wasNamed = pauses.isEmpty && expected.isEmpty || detector.hasName(key)
         let isRelabelled = announcement.labels != labels[identity]
         let needsNotice = isRelabelled && isPublished(key, at: now)
-        guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
+        guard recorded.announce(identity, key: key, at: now, into: &events) else {
+            unwatched.note(key, named: identity, refusedBy: .nodes, at: now)
+            return false
+        }
         if needsNotice { relabelled.insert(identity) } else if isRelabelled { unpublished.insert(identity) }
         labels.apply(announcement)
         // It was forgotten on request, and is back.
@@ -257,6 +261,7 @@ struct WatchedFleet: ~Copyable {
         let time = time ?? .nanoseconds(rules.joinWithin(forInterval: nil) ?? .max)
         let key = NodeKey(of: identity)
         apply(.expectation(identity, key, until: now + time, at: now))
+        if !detector.knows(key) { unwatched.note(key, named: identity, refusedBy: .nodes, isExpected: true, at: now) }
         if sharing != nil { adoptLabels(of: identity, at: now) }
         if !pauses.isEmpty, detector.pause(of: key) == nil { updatePause(of: identity, at: now) }
     }

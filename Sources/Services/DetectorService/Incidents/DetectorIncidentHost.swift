@@ -27,7 +27,18 @@ struct DetectorIncidentHost: IncidentHost {
             .blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil),
             .blindness(.lostState, loss), .blindness(.movedJobs, movedJobs),
             .blindness(.dns, links.downNodes.probeWarnings.withLock { $0.dnsOutage }),
-        ] + checkAccess(at: now) + checkRuns()
+        ] + checkAccess(at: now) + checkRuns() + checkLimits()
+    }
+
+    private func checkLimits() -> [IncidentTracker.Input] {
+        ServiceLimit.allCases.filter(\.refusesNodes).map { limit in
+            var summary = links.limits.unwatched(by: limit)
+            // The node that an earlier run has refused is still not watched, even if it tries again only tomorrow.
+            if summary == nil, limit == .nodes, links.limits.isFullSinceStart {
+                summary = link.report.open?.first { $0.isAbout([.limit(limit)]) }?.summary
+            }
+            return .blindness(.limit(limit), summary)
+        }
     }
 
     private func checkRuns() -> [IncidentTracker.Input] {

@@ -76,6 +76,7 @@ struct HeartbeatBatch {
         } else if !heartbeats.isEmpty {
             fleet.receive(heartbeats.span, at: now)
         }
+        fleet.unwatched.note(heartbeats, givenTo: fleet.recorded.detector, at: now)
         if !announced.isIdle {
             let changed = announced.after(heartbeats, at: now) { fleet.detector.sender(of: $0) }
             announce(changed, to: &fleet, at: now)

@@ -112,7 +112,7 @@ struct HeartbeatIntake: ~Copyable {
 
     /// Adds a heartbeat that came by HTTP to the batch. For the limit on new nodes, all of these are one connection.
     mutating func append(_ heartbeat: Heartbeat, of call: HeartbeatCall, for fleet: inout WatchedFleet) {
-        if heartbeat.isLeaving, !fleet.detector.knows(heartbeat.key) { return }
+        if heartbeat.isLeaving, !fleet.detector.knows(heartbeat.key) { return fleet.unwatched.remove(heartbeat.key) }
         present.append(heartbeat)
         if newNodes.isChecking { sources.append(nil) }
         connections.noteOtherWay(of: heartbeat.key, in: &fleet)
@@ -127,10 +127,10 @@ struct HeartbeatIntake: ~Copyable {
     /// Gives the batch to the detector.
     mutating func applyBatch(to fleet: inout WatchedFleet, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
-        let nodesBefore = fleet.detector.nodeCount
+        let addedBefore = fleet.detector.addedCount
         heartbeatsOfTurn += present.heartbeats.count
         present.apply(to: &fleet, at: now)
-        newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
+        newNodes.began(newNodes.isChecking ? 0 : fleet.detector.addedCount - addedBefore, at: now)
         for entry in pings.dequeue() {
             heartbeatsOfTurn += 1
             fleet.sharing?.report(.ping(PendingPing(entry.ping, isBroadcast: true)))
@@ -282,10 +282,14 @@ struct HeartbeatIntake: ~Copyable {
         let ping = pending.ping
         let key = ping.node.key
         let isNew = !fleet.detector.knows(key)
-        if isNew, ping.report == .leaving { return .accepted }
+        if isNew, ping.report == .leaving {
+            fleet.unwatched.remove(key)
+            return .accepted
+        }
         if isNew, newNodes.isChecking {
             let isFromRelay = isRelay(source, in: &fleet)
             guard newNodes.admits(from: source, at: now, isRelay: { isFromRelay }) else {
+                fleet.unwatched.note(key, named: ping.node.identity, refusedBy: .newNodes, at: now)
                 return refuse(by: .newNodes, at: now)
             }
         }
@@ -355,6 +359,8 @@ struct HeartbeatIntake: ~Copyable {
             } else if gate.admits(from: source, at: now, isRelay: { isRelay(source, in: &fleet) }) {
                 admitted.insert(key)
                 kept.append(heartbeat)
+            } else {
+                fleet.unwatched.note(key, named: present.identity(of: key), refusedBy: .newNodes, at: now)
             }
         }
         swap(&gate, &newNodes)

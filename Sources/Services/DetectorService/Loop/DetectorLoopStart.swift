@@ -56,6 +56,9 @@ struct DetectorLoopStart {
             batch.failures.merge(recovered.failures) { ofJob, _ in ofJob }
             links.publisher.put(.events(batch))
         }
+        for node in restored.refused {
+            fleet.unwatched.note(NodeKey(of: node), named: node, refusedBy: .nodes, at: now)
+        }
         fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)

@@ -1,11 +1,12 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
 
-/// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs
-/// and the remarks of probers.
+/// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs,
+/// unwatched nodes, and the remarks of probers.
 struct IncidentChores {
     private var alertRevision = 0
     private var next = Instant(nanoseconds: .min)
+    private var nextReview = Instant(nanoseconds: .min)
     /// The offset of the wall clock at which no run was unknown. Only a start, a step of that clock, or the outage of a carrier makes one so.
     private var quietOffset: Int64?
     private var downtimesOfJobs: UInt64 = 0
@@ -20,6 +21,10 @@ struct IncidentChores {
     }
 
     mutating func perform(in fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
+        if now >= nextReview {
+            links.limits.note(UnwatchedNodes.review(in: &fleet, at: now))
+            nextReview = now + .seconds(1)
+        }
         guard now >= next else { return }
         let replaced = links.downNodes.replaced.withLock { $0 }
         next = now + Self.interval + .milliseconds(replaced.count)

@@ -38,6 +38,8 @@ struct NodeRecovery {
         /// Verdicts of restored nodes at levels that have not published them yet.
         var events: [Event] = []
         var resharding = Resharding()
+        /// The nodes that have not left, and for which a lower `limits.nodes` has no room.
+        var refused: [NodeIdentity] = []
     }
 
     /// Restores the nodes, what the detector learned of them and of their groups, and their pauses. Removes groups
@@ -79,6 +81,7 @@ struct NodeRecovery {
                         at: deadlines.now, into: &result.events)
                 }
                 if wasRoom, !detector.knows(key) { result.obsoleteChanges.append(.forgetting(key)) }
+                if !wasRoom, !detector.knows(key), newest?.verdict != .left { result.refused.append(facts.node) }
             }
             restore(group: facts.node.group)
             let lastHeard = found.lastHeard(learned, facts)

@@ -43,6 +43,8 @@ struct RecordingDetector {
         detector.receive(batch, at: now, into: &events)
     }
     mutating func dequeueShortestInterval() -> Int64 { detector.dequeueShortestInterval() }
+    /// A replay need not repeat the question.
+    mutating func hasRoom(at now: Instant) -> Bool { detector.hasRoom(at: now) }
     /// It has no effect that a replay would have to repeat.
     mutating func prepareAdvance(to now: Instant) -> Bool { detector.prepareAdvance(to: now) }
     mutating func advance(to now: Instant, into events: inout [Event]) {

@@ -10,9 +10,9 @@ extension ConfigurationKey {
                     .text("--max-nodes", help: "Maximum number of nodes (default 1000000).", example: "10000")
                 ],
                 meaning: """
-                    Maximum number of nodes: 1 to 2147483647. Beyond it, a new node replaces one that left, one that sent fewer \
-                    than three heartbeats and none in the last minute, or the one that has been suspected for longest. Without \
-                    such a node, the new one is refused, and a notice `limit-reached` says so.
+                    Maximum number of nodes: 1 to 2147483647. Beyond it, a new node \
+                    [replaces one that left or is dead](../explanation/incidents.md#a-full-detector). Without such a node, the \
+                    new one is refused, and an alert says so.
                     """),
             .init(
                 "limits.events", .wholeNumber(\.limits.events, in: 1...Int(Int32.max)),

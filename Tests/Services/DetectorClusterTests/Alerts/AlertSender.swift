@@ -56,7 +56,7 @@ final class AlertSender {
         savedLedgers = process.reconciler.saved.bytes
     }
 
-    private func apply(_ inputs: [IncidentTracker.Input]?, at now: Instant) {
+    func apply(_ inputs: [IncidentTracker.Input]?, at now: Instant) {
         for input in inputs ?? [] { process?.tracker.apply(input, at: now) }
     }
 

@@ -21,7 +21,7 @@ final class Installation {
     let senders: [AlertSender]
     private let configuration: Detector.Configuration
     /// Nil while a detector is stopped.
-    private var runs: [DetectorRun?]
+    private(set) var runs: [DetectorRun?]
     private var members: [ClusteredDetector?]
     private var folders: [ClusteredDetector.State]
     private var tally: QuorumTally?
@@ -64,7 +64,7 @@ final class Installation {
     /// Whether any detector runs that would hear a node.
     func reaches(_ key: NodeKey) -> Bool { detectors(of: key).contains { runs[$0] != nil } }
 
-    private func detectors(of key: NodeKey) -> [Int] {
+    func detectors(of key: NodeKey) -> [Int] {
         layout == .shards ? [Int(key.firstByte) % 2] : Array(runs.indices)
     }
 

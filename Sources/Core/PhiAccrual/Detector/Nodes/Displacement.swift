@@ -1,134 +1,100 @@
 import PhiBinaryCoding
 
-/// Which nodes lose their places to new ones when a detector has reached its limit of nodes.
+/// Which node loses its place to a new one when a detector has reached its limit of nodes.
 ///
-/// A node that did not leave loses its place only after a silence of ten intervals and a minute.
+/// Only a node that is gone may: it has left for good, or it is suspected and stays silent. A node that is expected, paused, or held keeps
+/// its place. So does one that no level suspects yet, however long its silence is.
 ///
-/// A search looks at all nodes, some of them at each attempt to add one, and then their order is certain. It finds a thousand at most,
-/// and the next search begins a second later at the earliest: at most a thousand nodes lose their places in a second.
+/// The answer follows from the state of the nodes alone, so a detector that is read from a checkpoint gives the same one. To find it without
+/// a search, each rank has a queue of its nodes, ordered by the instant from which they may go. The queues are built when the detector is
+/// first full. From then on, `SilenceClocks` notes the nodes whose facts change, and only those are filed again.
 struct Displacement: Sendable {
-    /// Why a node may lose its place. Those with the lowest value go first.
-    enum Rank: UInt8, Sendable, Comparable {
-        // Stored.
-        case left = 0
-        /// It was heard fewer than three times.
-        case hardlyHeard = 1
-        /// Its last level suspects it.
-        case suspected = 2
-
-        static func < (a: Rank, b: Rank) -> Bool { a.rawValue < b.rawValue }
+    /// Why a node may lose its place. The first rank goes first.
+    enum Rank: Int, CaseIterable {
+        case left
+        /// It is suspected, and was heard fewer than three times, as an invented name is.
+        case hardlyHeard
+        case suspected
     }
-    struct Candidate: Hashable, Sendable {
-        var slot: Int32
+    struct Candidate: Equatable {
         var rank: Rank
-        var lastArrival: Int64  // ns
-
-        fileprivate static func isLater(_ a: Candidate, _ b: Candidate) -> Bool {
-            (a.rank, a.lastArrival, a.slot) > (b.rank, b.lastArrival, b.slot)
-        }
+        var from: Instant
     }
-    /// Once the search has ended, the next one to go is last.
-    private var candidates: [Candidate] = []
-    /// The slot at which the search goes on; nil after a search.
-    private var next: Int?
-    private var began = Int64.min  // ns
 
-    private static let limit = 1000
-    private static let period: Int64 = 1_000_000_000  // ns
-    /// After this time the order may have changed, and the search begins anew.
-    private static let maxAge: Int64 = 10_000_000_000  // ns
-    /// Number of nodes looked at for each attempt to add one, which takes about a millisecond.
-    private static let slotsPerAttempt = 131_072
+    /// In this time, a cluster has voted on a goodbye, and an absence that the goodbye announces has been applied.
+    private static let waitAfterGoodbye = Duration.seconds(2)
+    /// Most false suspicions end sooner.
+    private static let waitIfAllLevelsSuspect = Duration.seconds(10)
+    /// A node that stalls is back sooner. The last level of a slow node may need days.
+    private static let waitForLaterLevels = Duration.seconds(60)
 
-    /// The next candidate; nil if the search found no other, or while it goes on.
-    ///
-    /// - Parameter candidate: The node in a slot, if it may lose its place.
-    mutating func next(at now: Int64, slots: Int, candidate: (Int) -> Candidate?) -> Candidate? {
-        if next == nil, now.subtractingSaturated(began) >= (candidates.isEmpty ? Self.period : Self.maxAge) {
-            (candidates, next, began) = ([], 0, now)
+    /// One for each rank; empty until they are needed. They may still have nodes that were heard since.
+    private var queues: [TimingWheel] = []
+
+    /// The node that gives its place to a new one; nil if none may now.
+    mutating func firstSlot(in nodes: NodeTable, clocks: inout SilenceClocks, at now: Instant) -> Int? {
+        let changed = exchange(&clocks.changedSlots, with: [])
+        if let changed, !queues.isEmpty {
+            for slot in changed { file(slot, in: nodes, clocks: clocks) }
+        } else {
+            queues = Rank.allCases.map { _ in TimingWheel() }
+            for slot in nodes.slots { file(slot, in: nodes, clocks: clocks) }
         }
-        if let first = next {
-            let end = min(slots, first + Self.slotsPerAttempt)
-            for slot in min(first, end)..<end {
-                if let candidate = candidate(slot) { candidates.append(candidate) }
-                if candidates.count >= 2 * Self.limit { keepFirst() }
+        for rank in Rank.allCases {
+            while let slot = queues[rank.rawValue].firstDue(at: now.nanoseconds) {
+                let filed = Candidate(rank: rank, from: Instant(nanoseconds: queues[rank.rawValue].instant(of: slot)))
+                if Self.candidate(slot, in: nodes, clocks: clocks) == filed { return slot }
+                file(slot, in: nodes, clocks: clocks)
             }
-            next = end < slots ? end : nil
-            guard next == nil else { return nil }
-            keepFirst()
-        }
-        return candidates.popLast()
-    }
-
-    private mutating func keepFirst() {
-        candidates.sort(by: Candidate.isLater)
-        candidates.removeFirst(max(0, candidates.count - Self.limit))
-    }
-}
-
-extension Displacement {
-    /// The node that gives its place to a new one; nil if none may now. Nodes that are trusted, expected, paused, or held keep theirs.
-    mutating func nextSlot(in nodes: NodeTable, clocks: SilenceClocks, at now: Instant) -> Int? {
-        func candidate(_ slot: Int) -> Candidate? {
-            guard let found = Self.candidate(slot, in: nodes, at: now.nanoseconds) else { return nil }
-            return clocks[slot].heldUntil == nil ? found : nil
-        }
-        while let found = next(at: now.nanoseconds, slots: nodes.slots.count, candidate: candidate) {
-            // It may have been heard since.
-            if candidate(Int(found.slot)) == found { return Int(found.slot) }
         }
         return nil
     }
 
-    @inline(__always) private static func candidate(_ slot: Int, in nodes: NodeTable, at now: Int64)
-        -> Candidate?
-    {
-        guard slot < nodes.slots.count, nodes.isInUse(slot), !nodes.isExpected(slot), !nodes[slot].isPaused
-        else { return nil }
-        let node = nodes[slot]
-        let rank: Displacement.Rank
-        switch node.state.phase {
-        case .new: return nil
-        case .left: rank = node.state.isSuspectedAnywhere ? .suspected : .left
-        case .learning, .trusted:
-            guard
-                now.subtractingSaturated(node.lastArrival) >= shortestAbsence(interval: nodes[slot].expectedGap)
-            else { return nil }
-            if node.state.phase == .learning {
-                rank = .hardlyHeard
-            } else if node.state.isSuspected(atLevel: nodes.levelCount - 1) {
-                rank = .suspected
-            } else {
-                return nil
-            }
-        }
-        return Displacement.Candidate(slot: Int32(slot), rank: rank, lastArrival: node.lastArrival)
+    /// Gives the memory of the queues back. They are built again when they are needed.
+    mutating func release(clocks: inout SilenceClocks) {
+        queues = []
+        clocks.changedSlots = nil
     }
 
-    /// How long a silent node keeps its place at least, in nanoseconds.
-    private static func shortestAbsence(interval: Int64?) -> Int64 {
-        max(60_000_000_000, Int64(saturating: 10 * Double(interval ?? 0)))
+    private mutating func file(_ slot: Int, in nodes: NodeTable, clocks: SilenceClocks) {
+        let candidate = Self.candidate(slot, in: nodes, clocks: clocks)
+        for rank in Rank.allCases {
+            let instant = candidate?.rank == rank ? candidate?.from : nil
+            queues[rank.rawValue].schedule(slot, at: (instant ?? .never).nanoseconds)
+        }
+    }
+
+    /// Nil if the node keeps its place.
+    static func candidate(_ slot: Int, in nodes: NodeTable, clocks: SilenceClocks) -> Candidate? {
+        let node = nodes[slot]
+        guard node.state.isSuspectedAnywhere || node.state.phase == .left else { return nil }
+        guard !nodes.isExpected(slot), !node.isPaused, !nodes.isHeardAgain(slot) else { return nil }
+        let silence = clocks[slot]
+        guard silence.heldUntil == nil else { return nil }
+        let lastHeard = silence.restart?.lastHeard ?? node.arrivedAt
+        guard node.state.isSuspectedAnywhere else {
+            // A node that has announced its return must be missed if it stays away.
+            return silence.announcedAbsence == nil ? Candidate(rank: .left, from: lastHeard + waitAfterGoodbye) : nil
+        }
+        let suspectedSince = max(clocks.expiries[slot, 0], silence.retainedSince, lastHeard)
+        let wait = node.state.isSuspected(atLevel: nodes.levelCount - 1) ? waitIfAllLevelsSuspect : waitForLaterLevels
+        // After a restart of the detector, the node may be back, and only need time to connect.
+        let from = max(suspectedSince + wait, silence.restart?.countsFrom ?? .earliest)
+        return Candidate(rank: node.state.phase == .learning ? .hardlyHeard : .suspected, from: from)
     }
 }
 
+/// The queues are not stored. A checkpoint has room for the state of a search here: a list, a slot, and an instant.
 extension Displacement: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        writer.write(UInt32(candidates.count))
-        for candidate in candidates {
-            writer.write(candidate.slot)
-            writer.write(candidate.rank.rawValue)
-            writer.write(candidate.lastArrival)
-        }
-        writer.write(next.map(Int64.init))
-        writer.write(began)
+        writer.write(UInt32(0))
+        writer.write(Int64?.none)
+        writer.write(Int64.min)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
-        for _ in 0..<(try reader.count(ofBytes: 13)) {
-            let slot = try reader.integer(in: 0...Int32.max)
-            guard let rank = Rank(rawValue: try reader.integer()) else { throw CorruptData("unknown rank of a node") }
-            candidates.append(Candidate(slot: slot, rank: rank, lastArrival: try reader.integer()))
-        }
-        next = try reader.optional { reader throws(CorruptData) in Int(try reader.integer(in: 0...Int64(Int32.max))) }
-        began = try reader.integer()
+        let bytesPerEntry = 13
+        for _ in 0..<(try reader.count(ofBytes: bytesPerEntry) * bytesPerEntry) { _ = try reader.integer(UInt8.self) }
+        if try reader.bool() { _ = try reader.integer(Int64.self) }
+        _ = try reader.integer(Int64.self)
     }
 }

@@ -8,3 +8,14 @@ struct Deadline {
     var suspicion: Instant
     var cause: Evidence.Cause
 }
+
+extension SilenceClocks {
+    /// When the state of the node changes next if it stays silent.
+    func nextChange(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
+        if let pause = nodes.coldStates[slot].pause { return pause.until }
+        let end = min(endOfRetention(slot, in: nodes, at: now), silentAgainAt(slot, in: nodes, at: now))
+        let level = nodes[slot].state.firstUnsuspectedLevel
+        guard level < nodes.levelCount, let next = deadline(slot, level, in: nodes, at: now) else { return end }
+        return min(end, next.suspicion)
+    }
+}

@@ -22,9 +22,11 @@ struct SilenceClocks: Sendable {
 
     private var clocks: [Clock] = []
     /// When each level last suspected the node. That is history, so nothing moves it.
-    private var expiries: LevelTable<Instant>
+    private(set) var expiries: LevelTable<Instant>
     private var wheel = TimingWheel()
     private(set) var ignored: IgnoredPeriods
+    /// The nodes whose facts have changed since `Displacement` last asked; nil unless it needs them.
+    var changedSlots: Set<Int>?
 
     init(levels: Int, ignoring ignored: IgnoredPeriods = IgnoredPeriods()) {
         expiries = LevelTable(levels: levels)
@@ -104,18 +106,10 @@ struct SilenceClocks: Sendable {
         return Instant(nanoseconds: origin(slot, node, at: now).nanoseconds.addingSaturated(timeout))
     }
 
-    /// When the state of the node changes next if it stays silent.
-    private func nextChange(_ slot: Int, in nodes: NodeTable, at now: Instant) -> Instant {
-        if let pause = nodes.coldStates[slot].pause { return pause.until }
-        let end = min(endOfRetention(slot, in: nodes, at: now), silentAgainAt(slot, in: nodes, at: now))
-        let level = nodes[slot].state.firstUnsuspectedLevel
-        guard level < nodes.levelCount, let next = deadline(slot, level, in: nodes, at: now) else { return end }
-        return min(end, next.suspicion)
-    }
-
     /// Each change of a fact ends here.
     @inline(never) private mutating func arm(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         wheel.schedule(slot, at: nextChange(slot, in: nodes, at: now).nanoseconds)
+        changedSlots?.insert(slot)
     }
 
     // MARK: The stopwatch

@@ -209,29 +209,22 @@ import Testing
         watch.receive("w", 0, announcing: .seconds(1), at: .seconds(102))
         #expect(watch.outcome == .tooManyNodes && watch.verdict("alive") == .trusted)
     }
-    @Test func `take the places of nodes that were heard once, a minute later`() {
+    @Test func `take the places of nodes that were heard once only when those are suspected`() {
         var watch = Watch(capacity: 10)
-        for number in 0..<10 { watch.receive("forged \(number)", 0, at: .seconds(0)) }
-        let outcomes = [59, 61].map { (seconds: Int64) -> HeartbeatOutcome? in
+        for number in 0..<10 { watch.receive("slow \(number)", 0, at: .seconds(0)) }
+        let outcomes = [299, 700].map { (seconds: Int64) -> HeartbeatOutcome? in
+            watch.advance(to: .seconds(seconds))
             watch.receive("node", 0, announcing: .seconds(1), at: .seconds(seconds))
             return watch.outcome
         }
         #expect(outcomes == [.tooManyNodes, .fresh])
     }
-    @Test func `are at most a thousand a second`() {
+    @Test func `all find a place at once, if as many nodes have left`() {
         var watch = Watch(capacity: 3000)
         for number in 0..<3000 { watch.receive("old \(number)", 0, isLeaving: false, at: 0) }
         for number in 0..<3000 { watch.receive("old \(number)", 1, isLeaving: true, at: 1) }
-        var admitted: [Int] = []
-        for second in 1...3 as ClosedRange<Int64> {
-            var count = 0
-            for number in 0..<2000 {
-                watch.receive("new \(second) \(number)", 0, announcing: .seconds(1), at: .seconds(second))
-                if watch.outcome == .fresh { count += 1 }
-            }
-            admitted.append(count)
-        }
-        #expect(admitted == [1000, 1000, 1000])
+        for number in 0..<3001 { watch.receive("new \(number)", 0, announcing: .seconds(1), at: .seconds(3)) }
+        #expect(watch.detector.heartbeatCounts[.tooManyNodes] == 1)
     }
     @Test func `have their reason in the event`() {
         var watch = Watch(capacity: 1)
