@@ -1,4 +1,5 @@
 """Follows docs/how-to/install.md on two virtual machines with a real systemd, and then goes through their second day. It needs root.
+The part `users` runs in a container instead, and takes about ten minutes.
 
 With --dist FOLDER, it tests the packages there. With --earlier FOLDER, it upgrades from the packages there, and does not build those
 of the last release. Each step begins where the one before has ended. The machines are slow, so it judges no times.
@@ -16,6 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from live import ROOT, Run, call
 from packaged.earlier import earlier_packages
 from packaged.guest import Guest
+from packaged.shared_machine import try_users
 
 API = "curl -fsS localhost:7780/api/v1"
 INSTALL = "dpkg --force-confold --install"
@@ -222,9 +224,15 @@ def life(run: Run) -> None:
         step()
 
 
+def users(run: Run) -> None:
+    """several users of one machine, before and after the first invitation"""
+    pack_files(run)
+    try_users(run, run.folder / "files")
+
+
 parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
 parser.add_argument("--dist", type=Path)
 parser.add_argument("--earlier", type=Path)
 options, sys.argv[1:] = parser.parse_known_args()
 if __name__ == "__main__":
-    Run(__doc__).main(life)
+    Run(__doc__).main(users, life)
