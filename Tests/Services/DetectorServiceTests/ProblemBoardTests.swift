@@ -19,6 +19,20 @@ import Testing
         #expect(board.present(at: at(12 * interval + 60)).isEmpty)
     }
 
+    @Test func `of this machine is listed for a day if it pings, and for minutes if it scrapes`() throws {
+        let users = board.localUsers
+        users.noteRefusal(of: .scrape(by: nil), because: "it has no token", at: at(0))
+        for index in 0..<100 {
+            let node = try NodeIdentity(group: "jobs", name: "\(index)")
+            users.noteRefusal(of: .report(node), because: "it has no token", at: at(index))
+        }
+        let listed = board.present(at: at(120)).map(\.node)
+        #expect(listed.count == Problem.maxOfKind && listed.contains(nil) && listed.contains("jobs/99"))
+        #expect(board.present(at: at(86_400)).map(\.node) == listed.filter { $0 != nil })
+        #expect(board.present(at: at(26 * 3600)).isEmpty)
+        #expect(board.repeatedRefusals(at: at(120)).isEmpty)
+    }
+
     @Test func `is listed for a day after the handshakes of one report, also behind many mistyped names`() throws {
         for index in 0..<30 {
             board.noteRefusal(of: .node(try NodeIdentity(group: "typo", name: "\(index)")), at: at(0), "typo")

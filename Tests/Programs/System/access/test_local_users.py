@@ -116,7 +116,7 @@ class SharedMachine(Detector):
             return connection.getresponse().status
 
     def refusals(self):
-        return [problem["text"] for problem in json.loads(self.phi("status", "--json"))["problems"] if problem["kind"] == "refused-sender"]
+        return [problem["text"] for problem in json.loads(self.phi("status", "--json"))["service"]["problems"] if problem["kind"] == "refused-sender"]
 
     def access(self, user, host=None):
         """For each way in, whether the user gets through."""
