@@ -55,7 +55,7 @@ struct LearnedInterval: Hashable, Sendable {
         if ratio < Self.usualGaps.lowerBound { return observe(short: gap, interval: interval) }
         usual = (usual + [gap]).suffix(Self.maxUsual)
         if usual.count == Self.maxUsual { former = nil }
-        self.interval = Self.median(of: usual)
+        self.interval = usual.median
         evidenceOfHalf -= min(1, evidenceOfHalf)
         long = []
         forgetShortGaps()
@@ -85,8 +85,9 @@ struct LearnedInterval: Hashable, Sendable {
             return false
         }
         long = ((followsOneRun ? long : []) + [gap]).suffix(Self.gapsOfSlowdown)
-        let median = Self.median(of: long)
-        guard long.count == Self.gapsOfSlowdown, long.allSatisfy({ Self.agrees($0, with: median) }) else {
+        guard long.count == Self.gapsOfSlowdown, let median = long.median,
+            long.allSatisfy({ Self.agrees($0, with: median) })
+        else {
             return false
         }
         adopt(median, from: long)
@@ -135,9 +136,6 @@ struct LearnedInterval: Hashable, Sendable {
     private static func longestRun(beforeRest rest: Int64) -> Int64 { Int64(Double(rest) / restOfOneRun) }
 
     static func agrees(_ gap: Int64, with other: Int64) -> Bool { abs(Double(gap) / Double(other) - 1) <= 0.15 }
-
-    /// Of two in the middle, the longer.
-    private static func median(of gaps: [Int64]) -> Int64 { gaps.sorted()[gaps.count / 2] }
 }
 
 extension LearnedInterval: BinaryCodable {

@@ -60,7 +60,7 @@ package struct TimeoutSummary: Sendable {
         let ascending = timeouts.sorted()
         var range = TimeoutRange(
             nodes: nodes, minSeconds: ascending.first?.seconds,
-            medianSeconds: ascending.isEmpty ? nil : ascending[ascending.count / 2].seconds,
+            medianSeconds: ascending.median?.seconds,
             maxSeconds: ascending.last?.seconds, atMaximum: atMaximum)
         range.atMinimum = atMinimum > 0 ? atMinimum : nil
         range.minPhi = minPhi
