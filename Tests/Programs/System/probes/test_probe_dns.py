@@ -68,6 +68,17 @@ def test_a_site_is_followed_to_www_and_to_another_name_server(run):
     await_error(detector, "shop", "status 503; the last redirect led to www.shop.test")
 
 
+def test_a_redirect_may_name_its_own_host_in_unicode(run):
+    def page(request):
+        location = "http://Bücher.test/home".encode().decode("latin-1")  # the server writes headers in Latin-1
+        return (503, [], b"") if request.path == "/home" else (301, [("Location", location)], b"")
+
+    Site(run, page, port=80)
+    start_name_server(run, "127.0.0.2", {"xn--bcher-kva.test": ("127.0.0.1", 86400)})
+    detector = start_detector(run, {"books": "http://xn--bcher-kva.test/"})
+    await_error(detector, "books", "status 503")
+
+
 def test_a_failure_of_all_names_is_one_warning(run):
     Site(run, lambda _: (200, [], b""), port=80)
     zone = {"shop.test": ("127.0.0.1", 1), "blog.test": ("127.0.0.1", 86400)}
