@@ -48,6 +48,8 @@ package struct HookSelection: Sendable {
         }
         // An incident repeats what other events have said, so a command that gets both would page twice.
         guard filter.admits(message), !message.isOfIncident || filter.kinds.contains(.incident) else { return nil }
+        // Planned work must start no failover.
+        guard message.meaning?.isAboutAbsence != true || filter.kinds.contains(.notice) else { return nil }
         return (message, json)
     }
 

@@ -87,6 +87,7 @@ public final class HeartbeatPublisher: Sendable {
             // An error here means that the context was shut down, so no peer is left to send to.
             try? loop.run(hasClockIncarnation: configuration.incarnation == nil)
         }
+        OwnNodes.add(identity)
     }
 
     /// Starts publishing.
@@ -113,7 +114,10 @@ public final class HeartbeatPublisher: Sendable {
         try self.init(group: group, node: node, to: endpoints, every: interval, labels: [:])
     }
 
-    deinit { end.signal() }
+    deinit {
+        end.signal()
+        OwnNodes.remove(identity)
+    }
 
     /// What the node announces about itself at present.
     public var labels: [String: String] { state.announcement.withLock { $0.labels } }

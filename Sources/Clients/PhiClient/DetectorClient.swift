@@ -45,17 +45,21 @@ public final class DetectorClient: Sendable {
 
     /// Announces a planned absence: the node is not suspected while it lasts.
     ///
+    /// A paused node that falls silent is no member until it is heard again. But if this process has the node's `HeartbeatPublisher`,
+    /// the node stays a member until the pause ends, or its connection closes.
+    ///
     /// - Parameters:
     ///   - duration: Above 0, at most 366 days.
     ///   - reason: One line for people; at most 200 bytes.
     /// - Returns: When the absence ends.
     @discardableResult
     public func pause(_ node: NodeIdentity, for duration: Duration, reason: String = "") async throws -> Timestamp {
-        let answer: PauseAnswer = try await request(.pause(PauseRequest(node, for: duration, reason: reason)))
+        let pause = try PauseRequest(.node(node), for: duration, isOwn: OwnNodes.contains(node), reason: reason)
+        let answer: PauseAnswer = try await request(.pause(pause))
         return answer.until
     }
 
-    /// Pauses only the alerts of a node. Subscribers learn of its death as usual, and people learn of it when the pause ends.
+    /// Pauses only the alerts of a node. The node is suspected as usual, so hooks run. People learn of its death when the pause ends.
     ///
     /// The parameters and the result are those of `pause`.
     @discardableResult

@@ -127,3 +127,24 @@ def test_the_examples_in_c_use_invitations(bed):
     subscriber.line('"trusted"')
     watcher.line("joined")
     assert "cut off" in bed.stack.start(*line, env={"PHI_INVITATION": node[:-8]}).whole_log()
+
+
+def test_a_pause_keeps_a_silent_node_only_if_the_node_has_asked_for_it(bed, detector):
+    other = RawNode(bed, detector)
+    with phi.members() as view, phi.Node(group="workers", node="own") as own:
+        own.beat()
+        assert changes(view, 1) == ["joined 1"]
+        other.beat(1, "other")
+        assert changes(view, 1) == ["joined 1"]
+        for name in ("own", "other"):
+            detector.client.pause(f"workers/{name}", seconds=3600)
+        # The own node was heard first, so its timeout is over when that of the other node is.
+        detector.client.tune("suspect", "timeout=2s")
+        assert changes(view, 1) == ["lost 1 suspected"]
+        assert [member.node for member in view.present] == ["own"]
+        assert {node["state"] for node in detector.client.nodes()} == {"paused"}
+
+        detector.restart()
+        with phi.members() as later:
+            read(later, kind="live")
+            assert [member.node for member in later.present] == ["own"]

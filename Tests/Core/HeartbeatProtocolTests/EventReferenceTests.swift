@@ -99,6 +99,10 @@ import Testing
         let ofCarriers = [true, false].map {
             NoticeMessage(about: Carrier(agent: node), isSilent: $0, at: `An event as JSON`.place).code
         }
+        let ofAbsences = [0, 1].map { levels in
+            let change = AbsenceChange(awayLevels: levels, suspectedLevels: 0, incarnation: 0, life: nil)
+            return NoticeMessage(.absence(change), about: node, at: `An event as JSON`.place).code
+        }
         let codes =
             notices.map { NoticeMessage($0, at: `An event as JSON`.place).code } + Notice.Code.allCases.map(\.rawValue)
             + holds.map(\.rawValue) + IncidentChange.Step.allCases.map(\.code)
@@ -106,7 +110,7 @@ import Testing
             "Notices about a node", "Notices about groups", "Notices about incidents", "Notices about the detector",
             "Notices about carriers", "Notices about machines", "Holds", "Policy changes",
         ]
-        #expect(try names(in: sections) == Set(codes + ofCarriers))
+        #expect(try names(in: sections) == Set(codes + ofCarriers + ofAbsences))
     }
 
     @Test func `has all verdicts and limits`() throws {

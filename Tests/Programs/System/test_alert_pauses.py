@@ -52,7 +52,7 @@ def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run
     watcher = Detector(run, "--config=phi.yaml", "--state=state")
     backend = start_node(run, "shop/backend", [watcher])
     if kind == "request":
-        assert "Subscribers still learn" in watcher.phi("pause", "--group=shop", "--for=1h", "--alerts-only", statuses=(0,))
+        assert "Hooks still run" in watcher.phi("pause", "--group=shop", "--for=1h", "--alerts-only", statuses=(0,))
     sockets = ["--from", watcher.at["events"], "--control", watcher.at["control"]]
     members = run.start(run.phi, "watch", "--members", "--json", *sockets)
     members.line('"live"')

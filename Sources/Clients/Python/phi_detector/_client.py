@@ -16,6 +16,7 @@ from ._core.messages import MAX_SIZE, JSONObject, as_object, parse_object
 from ._endpoints import Endpoint, addresses, secured
 from ._errors import NoAnswer, Refused
 from ._keys import KeyPath
+from ._life import is_own_node
 
 _MAX_REQUEST = 65_536  # bytes; a longer one closes the connection
 _RESUME_TIME = 3.0  # s for which a node that fails tries to end its own pause
@@ -87,9 +88,13 @@ class Client:
     ) -> Change:
         """Announces a planned absence of one node, or of all that match the pattern `nodes`, the group, and the labels.
 
-        If a node of this process is paused by its name and then fails, it ends the pause, so that the failure counts.
+        A paused node that falls silent is no member until it is heard again. But a node of this process that is paused by its name stays
+        a member until the pause ends, or its connection closes. If such a node fails, it ends the pause, so that the failure counts.
         """
-        answer = self.request("pause", seconds=seconds, reason=reason, until_heard=until_heard or None, **_selection(node, nodes, group, labels))
+        is_own = node is not None and is_own_node(node)
+        answer = self.request(
+            "pause", seconds=seconds, reason=reason, until_heard=until_heard or None, own=is_own or None, **_selection(node, nodes, group, labels),
+        )
         if node is not None:
             impatient = copy.copy(self)
             impatient._timeout = min(self._timeout, _RESUME_TIME)
@@ -100,7 +105,7 @@ class Client:
         self, node: str | None = None, *, seconds: float, reason: str | None = None,
         nodes: str | None = None, group: str | None = None, labels: Mapping[str, str] | None = None,
     ) -> Change:
-        """Pauses only alerts. Subscribers learn of a death as usual, and people learn of it when the pause ends."""
+        """Pauses only alerts. Nodes are suspected as usual, so hooks run. People learn of a death when the pause ends."""
         return cast(Change, self.request("pause-alerts", seconds=seconds, reason=reason, **_selection(node, nodes, group, labels)))
 
     def resume(

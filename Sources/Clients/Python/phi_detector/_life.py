@@ -133,6 +133,11 @@ class Life:
                 _lives.remove(self)
 
 
+def is_own_node(name: str) -> bool:
+    """Whether this process runs the node "group/name"."""
+    return any(life.is_running and life._runner.plan.name == name for life in list(_lives))
+
+
 def _is_same_node(one: Plan, other: Plan) -> bool:
     addresses = {endpoint.address for endpoint in one.endpoints}
     return one.name == other.name and any(endpoint.address in addresses for endpoint in other.endpoints)

@@ -55,7 +55,8 @@ extension ControlFrame {
         case .suggest(let nodes): self.init(id: id, do: .suggest, to: .all(nodes))
         case .pause(let pause):
             self.init(id: id, do: pause.isAlertsOnly ? .pauseAlerts : .pause, to: pause.target)
-            if pause.endsWhenHeard { untilHeard = true }
+            if pause.endsWhenHeard { pauseFlags.untilHeard = true }
+            if pause.isOwn { pauseFlags.own = true }
             seconds = pause.duration.nanoseconds.seconds
             if !pause.reason.isEmpty { reason = pause.reason }
         case .resume(let target): self.init(id: id, do: .resume, to: target)

@@ -11,6 +11,13 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         /// It is no field of `pause`, because an older detector would ignore that field, and stop suspecting the nodes.
         case pauseAlerts = "pause-alerts"
     }
+    /// The fields of `pause` that say what kind of pause it is.
+    package struct PauseFlags: Hashable, Sendable {
+        /// End with the third heartbeat after the node's next start.
+        package var untilHeard: Bool?
+        /// The node pauses itself, and stays a member.
+        package var own: Bool?
+    }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
     /// Name of the request. A service answers a name that it does not know with an error.
@@ -44,8 +51,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var seconds: Double?
     /// `pause`, `resume`, `forget`: only nodes with all of these labels, as `name=value` or `name`.
     package var labels: [String]?
-    /// `pause`: end with the third heartbeat after the node's next start.
-    package var untilHeard: Bool?
+    package var pauseFlags = PauseFlags()
     /// `pause`: the reason, for people.
     package var reason: String?
     /// `record`: true starts a recording, false ends it.
@@ -63,7 +69,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var outages: Int?
 
     private enum CodingKeys: String, CodingKey {
-        case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
+        case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on, own
         case from, to, nodes, labels, state, fields, order, buckets, outages
         case untilHeard = "until_heard"
         case action = "do"
@@ -86,17 +92,48 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         policy = try object.decodeIfPresent(String.self, forKey: .policy)
         unset = try object.decodeIfPresent(Bool.self, forKey: .unset)
         seconds = try object.decodeIfPresent(Double.self, forKey: .seconds)
+        pauseFlags.own = try object.decodeIfPresent(Bool.self, forKey: .own)
         reason = try object.decodeIfPresent(String.self, forKey: .reason)
         on = try object.decodeIfPresent(Bool.self, forKey: .on)
         from = try object.decodeIfPresent(Timestamp.self, forKey: .from)
         to = try object.decodeIfPresent(Timestamp.self, forKey: .to)
         nodes = try object.decodeIfPresent(String.self, forKey: .nodes)
         labels = try object.decodeIfPresent([String].self, forKey: .labels)
-        untilHeard = try object.decodeIfPresent(Bool.self, forKey: .untilHeard)
+        pauseFlags.untilHeard = try object.decodeIfPresent(Bool.self, forKey: .untilHeard)
         state = try object.decodeIfPresent(String.self, forKey: .state)
         fields = try object.decodeIfPresent([String].self, forKey: .fields)
         order = try object.decodeIfPresent(String.self, forKey: .order)
         buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
         outages = try object.decodeIfPresent(Int.self, forKey: .outages)
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var object = encoder.container(keyedBy: CodingKeys.self)
+        try object.encode(id, forKey: .id)
+        try object.encode(action, forKey: .action)
+        try object.encodeIfPresent(since, forKey: .since)
+        try object.encodeIfPresent(epoch, forKey: .epoch)
+        try object.encodeIfPresent(prefix, forKey: .prefix)
+        try object.encodeIfPresent(cursor, forKey: .cursor)
+        try object.encodeIfPresent(limit, forKey: .limit)
+        try object.encodeIfPresent(node, forKey: .node)
+        try object.encodeIfPresent(group, forKey: .group)
+        try object.encodeIfPresent(level, forKey: .level)
+        try object.encodeIfPresent(policy, forKey: .policy)
+        try object.encodeIfPresent(unset, forKey: .unset)
+        try object.encodeIfPresent(seconds, forKey: .seconds)
+        try object.encodeIfPresent(pauseFlags.own, forKey: .own)
+        try object.encodeIfPresent(reason, forKey: .reason)
+        try object.encodeIfPresent(on, forKey: .on)
+        try object.encodeIfPresent(from, forKey: .from)
+        try object.encodeIfPresent(to, forKey: .to)
+        try object.encodeIfPresent(nodes, forKey: .nodes)
+        try object.encodeIfPresent(labels, forKey: .labels)
+        try object.encodeIfPresent(pauseFlags.untilHeard, forKey: .untilHeard)
+        try object.encodeIfPresent(state, forKey: .state)
+        try object.encodeIfPresent(fields, forKey: .fields)
+        try object.encodeIfPresent(order, forKey: .order)
+        try object.encodeIfPresent(buckets, forKey: .buckets)
+        try object.encodeIfPresent(outages, forKey: .outages)
     }
 }

@@ -30,6 +30,8 @@ package enum NoticeMeaning: Hashable, Sendable {
     case forgotten
     case paused(seconds: Double?)
     case resumed
+    /// A paused node has fallen silent, or is heard again.
+    case absence(AbsenceChange)
     case flapping
     case runFailed
     case runSucceeded
@@ -93,6 +95,12 @@ extension NoticeMeaning {
         case "forgotten": self = .forgotten
         case "paused": self = .paused(seconds: numbers["seconds"])
         case "resumed": self = .resumed
+        case "away", "back":
+            self = .absence(
+                AbsenceChange(
+                    awayLevels: whole("away_levels") ?? (code == "away" ? 1 : 0),
+                    suspectedLevels: whole("suspected_levels") ?? 0, incarnation: whole("incarnation") ?? 0,
+                    life: whole("life")))
         case "flapping": self = .flapping
         case "run-failed": self = .runFailed
         case "run-succeeded": self = .runSucceeded
@@ -143,6 +151,14 @@ extension NoticeMeaning {
         case .forgotten: ("forgotten", [:])
         case .paused(let seconds): ("paused", ["seconds": seconds])
         case .resumed: ("resumed", [:])
+        case .absence(let change):
+            (
+                change.awayLevels > 0 ? "away" : "back",
+                [
+                    "away_levels": Double(change.awayLevels), "suspected_levels": Double(change.suspectedLevels),
+                    "incarnation": Double(change.incarnation), "life": change.life.map(Double.init),
+                ]
+            )
         case .flapping: ("flapping", [:])
         case .runFailed: ("run-failed", [:])
         case .runSucceeded: ("run-succeeded", [:])
@@ -184,6 +200,8 @@ extension NoticeMeaning {
         }
     }
 
+    package var isAboutAbsence: Bool { if case .absence = self { true } else { false } }
+
     package var isAboutCarrier: Bool { self == .carrierSilent || self == .carrierHeard }
 
     /// Whether it says that a suspected node is heard, or is silent again. Only the last such notice of a node counts.
@@ -223,12 +241,23 @@ extension NoticeMessage {
         }
     }
 
+    /// Of any notice about a node: at how many levels the node is away in a pause.
+    package var awayLevels: Int {
+        get { numbers["away_levels"].flatMap(Int.init(exactly:)) ?? 0 }
+        set { numbers["away_levels"] = newValue > 0 ? Double(newValue) : nil }
+    }
+
     package init(_ meaning: NoticeMeaning, about node: NodeIdentity?, at place: EventPosition) {
         self.meaning = meaning
         group = node?.group
         self.node = node?.name
         self.place = place
     }
+}
+
+extension StoredEvent {
+    /// False only if its `awayLevels` is 0. It parses no JSON.
+    package var mentionsAwayLevels: Bool { json(after: #""away_levels":"#) != nil }
 }
 
 extension EventMessage {

@@ -19,8 +19,9 @@ struct PauseCommand: ParsableCommand {
             detector publishes an event when the pause of a node begins, and when it ends. A pause of a pattern, a group, or \
             a label also applies to nodes that appear while it lasts.
 
-            Subscribers, such as load balancers, do not learn of a death during a pause. With --alerts-only, they do: the \
-            nodes are suspected as usual, and only their alerts wait for the end of the pause.
+            A paused node that falls silent still leaves the members until it is heard again, so load balancers stop using \
+            it. It causes no alert, and runs no hook. With --alerts-only, the nodes are suspected as usual, so hooks run \
+            too, and only the alerts wait for the end of the pause.
 
             Examples:
             phi pause edge/edge-1 --for 2h --reason 'kernel update'
@@ -40,7 +41,7 @@ struct PauseCommand: ParsableCommand {
     var until: String?
     @Flag(help: "End the pause of a node when it has been away, and has then sent three heartbeats.")
     var untilHeard = false
-    @Flag(help: "Pause only the alerts. The nodes are suspected as usual, so subscribers still learn of a death.")
+    @Flag(help: "Pause only the alerts. The nodes are suspected as usual, so hooks still run.")
     var alertsOnly = false
     @Option(help: ArgumentHelp("Reason, which the events contain.", valueName: "text"))
     var reason = ""
@@ -112,11 +113,8 @@ struct PauseCommand: ParsableCommand {
             let effect = alertsOnly ? "raise no alert" : "are not suspected"
             return "\(counted(answer.nodes, "node")) of \(selection), and nodes that join, \(effect)\(end)"
         }
-        guard !service.json else { return }
-        Console.print(
-            alertsOnly
-                ? "Subscribers still learn of a death. If a node is down when the pause ends, its alert comes then."
-                : "Subscribers will not learn of a death during the pause. To spare only people, use --alerts-only.")
+        guard alertsOnly, !service.json else { return }
+        Console.print("Hooks still run. If a node is down when the pause ends, its alert comes then.")
     }
 
     private func printList() throws {

@@ -135,7 +135,9 @@ struct ClusterBallot {
 
     /// Whether most voters miss a node that is spared the suspicion, because it is paused or unheard.
     func isAway(level: Int) -> Bool {
-        guard isUnheard || voters.contains(where: { $0.opinion?.isAway == true }), !isSearchOpen else { return false }
+        guard isUnheard || voters.contains(where: { $0.opinion?.isAway(atLevel: level) == true }), !isSearchOpen else {
+            return false
+        }
         if waitingLevels.contains(level)
             || inquiry(on: record?.incarnation ?? 0, level: level)?.provers.isEmpty == false
         {
@@ -143,7 +145,7 @@ struct ClusterBallot {
         }
         let isKnown = !established.isEmpty
         let votes = count(.suspected, level: level, hasVote: { !isKnown || $0?.isEstablished == true }) {
-            $0.isAway == true || $0[level].verdict == .suspected
+            $0.isAway(atLevel: level) || $0[level].verdict == .suspected
         }.votes
         return votes.agreeing.count >= votes.required
     }
@@ -250,7 +252,7 @@ extension ClusterBallot.Motion {
 
 extension Opinion {
     var isEstablished: Bool { isHeard && !isForgotten }
-    var isUp: Bool { isHeard && self[0].verdict == .trusted && isAway != true }
+    var isUp: Bool { isHeard && self[0].verdict == .trusted && !isAwayAnywhere }
 
     /// A detector that trusts another start votes against this one. One that suspects another start knows nothing of this one.
     func hasVote(on start: UInt32) -> Bool { isEstablished && (incarnation == start || self[0].verdict == .trusted) }

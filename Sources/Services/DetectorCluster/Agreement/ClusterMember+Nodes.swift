@@ -59,7 +59,8 @@ extension ClusterMember {
         operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
 
         doubts.missed.note(node, by: view.hasJob(node) ? [] : ballot.detectors(missingWhatIsHeardBy: name), at: now)
-        doubts.unheard.note(node, isIncluded: ballot.isUnheard && pauses[node] == nil, at: now)
+        doubts.unheard.note(node, isIncluded: ballot.isUnheard && absences[node] == nil, at: now)
+        absences.follow(ballot, on: node)
         let shared = isWatched ? sharedWrites(for: node, ballot, presenceLease: presenceLease, &events, at: now) : []
         func unchanged(_ detector: String) -> Transaction.Condition {
             .revision(of: keys.opinion(on: node, of: detector), is: all.opinions[detector]?.revision ?? 0)
@@ -100,7 +101,8 @@ extension ClusterMember {
             let time = timeToHear(stored.record.value?.timeouts.dropFirst(trusted).first ?? nil)
             // Again, if nothing came of it: the detector may have had no room for the node, or was made to forget it.
             let end = waits.expected[node].map { $0 + time + SelfObservation.reconnectionTime }
-            if end.map({ table[own: node] == nil && pauses[node] == nil && !isBefore($0, for: node, at: now) }) ?? true
+            if end.map({ table[own: node] == nil && absences[node] == nil && !isBefore($0, for: node, at: now) })
+                ?? true
             {
                 waits.expected[node] = now
                 requests.append(.expect(node, within: time))
@@ -122,7 +124,7 @@ extension ClusterMember {
     /// Whether this detector trusts the node at the level of presence, and not just because of a pause.
     func isUp(_ node: NodeIdentity) -> Bool {
         guard let level = presenceLevel, registration.isListening else { return false }
-        return table[own: node]?.opinion?[level].verdict == .trusted && pauses[node] ?? .heard == .heard
+        return table[own: node]?.opinion?[level].verdict == .trusted && absences.isUp(node, level: level)
     }
 
     /// What the detector says about a node, as far as it has listened long enough to contradict the cluster.
@@ -130,7 +132,7 @@ extension ClusterMember {
         guard let local = table[own: node], var opinion = local.opinion else {
             return opinionOnUnheard(node, stored.value, at: now)
         }
-        pauses.amend(&opinion, on: node, level: presenceLevel ?? 0)
+        if let absence = absences[node] { opinion.note(absence, presenceLevel: presenceLevel) }
         // Before it joined, the detector was down, stopped, or cut off. What it concluded from that time may be out of date.
         let hasNews = local.newsAt.map { $0 > joined } ?? false
         var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.timeout ?? 0)
@@ -181,10 +183,11 @@ extension ClusterMember {
 
     /// The detector publishes nothing about a paused node that it expects in vain.
     private mutating func opinionOnUnheard(_ node: NodeIdentity, _ record: NodeRecord?, at now: Instant) -> Opinion? {
-        guard let state = pauses[node], state != .heard, let began = waits.expected[node], let level = presenceLevel,
+        guard absences[node]?.isHeard == false, let began = waits.expected[node] else { return nil }
+        let missed = levels.indices.prefix { level in
             !isBefore(began + timeToHear(record?.timeouts.dropFirst(level).first ?? nil), for: node, at: now)
-        else { return nil }
-        return Opinion(incarnation: 0, isHeard: false, levels: levels.map { _ in Opinion.AtLevel() }, isAway: true)
+        }
+        return Opinion(unheardAtLevels: missed.count, of: levels.count, presenceLevel: presenceLevel)
     }
 
     /// Whether an expected node is overdue after a goodbye that this detector missed. Those that received it may be gone.

@@ -24,7 +24,7 @@ struct ClusterMember: Sendable {
     private(set) var owners = ShardOwners(among: [], replicas: 0)
     var shards = WatchedShards()
     var hearing = Hearing()
-    private(set) var pauses = PausedNodes()
+    var absences = ClusterAbsences()
     private(set) var tokens: SeenTokens
     var table: FleetTable
     var pending = PendingNodes()
@@ -87,7 +87,9 @@ struct ClusterMember: Sendable {
                 table.note(own: event, at: now)
             }
         case .pauses(let plan): table.follow(plan)
-        case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
+        case .absence(let node, let absence):
+            absences.note(absence, of: node, isAlone: table.isAlone)
+            examineSoon(node, isUrgent: absence?.levels ?? 0 > 0)
         case .silence(let node, let silence): note(silence, of: node)
         default: break
         }
@@ -111,7 +113,6 @@ struct ClusterMember: Sendable {
             if level == 0, now != nil { notices.heardAgain.note(own: transition, of: node) }
             if transition.showsHeartbeat { hearing.noteHeartbeat() }
         case .notice(let notice):
-            if case .paused = notice.meaning, let now { pauses.insert(node, at: now) }
             guard case .restarted = notice.meaning else { return }
             table[own: node]?.apply(restart: notice)
         }
@@ -120,7 +121,6 @@ struct ClusterMember: Sendable {
         // Without etcd, ever new names would fill the memory.
         if table[own: node]?.isForgotten == true, view.nodes[node] == nil {
             table[own: node] = nil
-            pauses.remove(node)
             doubts.missed.note(node, by: [], at: joined)
             waits.answers.remove(node)
             waits.witnesses.remove(node)
@@ -144,7 +144,6 @@ struct ClusterMember: Sendable {
             if waits.answers.note(silence, of: node) { examineSoon(node, isUrgent: true) }
         }
         if let arrival = silence?.lastArrival { notices.heardAgain.noteHeartbeat(of: node, at: arrival) }
-        if pauses.note(silence, of: node, level: presenceLevel ?? 0) { examineSoon(node, isUrgent: true) }
     }
 
     mutating func noteHeartbeat(of node: NodeIdentity, at arrival: Instant) {
@@ -273,7 +272,6 @@ struct ClusterMember: Sendable {
         pendingGroups.formUnion(waits.lostCandidates.keys)
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
-        if presenceLevel != nil { requests += pauses.dequeueDue(at: now).map(ClusterLink.Request.reportSilence) }
         for node in waits.due.filter({ $0.value <= now }).keys.sortedByName() { examineSoon(node) }
     }
 
@@ -300,7 +298,6 @@ struct ClusterMember: Sendable {
         requests.append(.watch(all))
         for node in table.ownNodes where !isWatched(node) {
             table[own: node] = nil
-            pauses.remove(node)
             examineSoon(node)
         }
         for node in Set(waits.expected.keys).union(shards.needingNodes).sortedByName() { examineSoon(node) }

@@ -92,6 +92,10 @@ struct Opinion: Codable, Hashable, Sendable {
     var levels: [AtLevel]
     /// True if only a pause spares the node the suspicion at the level of presence.
     var isAway: Bool?
+    /// The number of levels, from the first one on, at which that is so. Nil stands for 0.
+    var awayLevels: Int?
+    /// True if the node is paused, and the detector cannot tell yet whether it is away.
+    var isInDoubt: Bool?
     /// That of the detector when it wrote. The opinion counts while the detector has this lease. The key itself has none.
     var lease: Int64?
     /// By level, the timeout in seconds after which it has missed the node. Nil unless it misses the node at some level.
@@ -108,13 +112,15 @@ struct Opinion: Codable, Hashable, Sendable {
         case timeouts = "timeout_seconds"
         case leftAt = "left_at"
         case isAway = "away"
+        case awayLevels = "away_levels"
+        case isInDoubt = "in_doubt"
         case isHeard = "heard"
     }
 
     subscript(level: Int) -> AtLevel { levels.indices.contains(level) ? levels[level] : AtLevel() }
     var isForgotten: Bool { self[0].verdict == .forgotten }
     /// Whether the detector has waited for the node in vain.
-    var isMiss: Bool { !isHeard && (self[0].verdict == .suspected || isAway == true) }
+    var isMiss: Bool { !isHeard && (self[0].verdict == .suspected || isAwayAnywhere) }
 
     func contradicts(_ record: NodeRecord) -> Bool {
         incarnation != record.incarnation || levels.map(\.verdict) != record.verdicts

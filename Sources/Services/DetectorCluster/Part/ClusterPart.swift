@@ -95,6 +95,7 @@ struct ClusterPart: Sendable {
         updateParticipation()
         if now >= nextTick || standing.isAlone(at: now) != member.table.isAlone { tick() }
         passChanges()
+        effects.journal += member.absences.dequeueJournalInputs()
         effects.requests += member.dequeueRequests()
         sharing.pings.advance(takesPart: participation.takesPart, to: now, into: &effects)
         let problem = participation.takesPart ? nil : status.problem ?? "this one has not joined its cluster yet"
@@ -130,9 +131,7 @@ struct ClusterPart: Sendable {
         passChanges()
         switch report {
         case .published(let events):
-            let notices = events.filter {
-                !$0.isPassedOnByCluster && $0.kind != .incident && !member.table.announces($0)
-            }
+            let notices = events.filter { $0.isOnlyForOwnIncidents && !member.table.announces($0) }
             if !notices.isEmpty { effects.incidents.append(.events(notices)) }
         case .paused(let nodes): member.table.note(restoredPauses: nodes)
         case .reviewed(let node, let transitions): member.table.receive(review: transitions, of: node)
@@ -285,6 +284,7 @@ struct ClusterPart: Sendable {
         member.table.advance(
             aloneSince: aloneSince, holds: member.registration.holds,
             getsPingsSince: getsPings ? standing.peerWorkedAt : nil, to: now, time: time)
+        for node in member.absences.followOwn(in: member.table.isolation, at: now) { member.examineSoon(node) }
         if participation.takesPart, now - member.connected >= ClusterMember.timeToShareJobs {
             request(sharing.reviewJobs(of: &member, at: now, time: time))
         }

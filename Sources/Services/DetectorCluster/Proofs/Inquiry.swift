@@ -102,9 +102,9 @@ extension Opinion {
         self[0].verdict == .suspected || self[0].verdict == .left && incarnation != start
     }
 
-    fileprivate func timeout(atLevel level: Int) -> Double? { timeouts?.dropFirst(level).first ?? nil }
+    func timeout(atLevel level: Int) -> Double? { timeouts?.dropFirst(level).first ?? nil }
 
     fileprivate func misses(atLevel level: Int) -> Bool {
-        self[level].verdict == .suspected || isAway == true && timeout(atLevel: level) != nil
+        self[level].verdict == .suspected || isAway(atLevel: level) && timeout(atLevel: level) != nil
     }
 }

@@ -399,6 +399,7 @@ paths:
               properties:
                 seconds: {type: number, exclusiveMinimum: 0, maximum: 31622400}
                 until_heard: {type: boolean, description: End with the third heartbeat after the node's next start}
+                own: {type: boolean, description: "The node pauses itself, and stays a member while it is silent. It needs `node`"}
                 reason: {type: string, maxLength: 200}
             example: {node: edge/edge-1, seconds: 600}
       responses:

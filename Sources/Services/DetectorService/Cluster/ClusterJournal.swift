@@ -13,6 +13,8 @@ package enum JournalInput: Sendable {
     /// etcd no longer has all events of that time.
     case incompletePast
     case events([EventMessage])
+    /// The least number of levels at which each node is away in a pause. With 0, the node is heard.
+    case awayLevels([(node: NodeIdentity, levels: Int)])
     /// The nodes that this fleet lacks were forgotten meanwhile.
     case stateComplete(ShownFleet)
     /// The detector has caught up, or is alone. Some detector has always listened since this time.
@@ -87,6 +89,11 @@ struct ClusterJournal {
             where held == nil || event.kind == .transition || event.isAboutPause || PresentLife(event) != nil {
                 append(missedNotice(before: event, at: time) ?? event, to: availability)
             }
+        case .awayLevels(let all):
+            for (node, levels) in all {
+                let count = levels > 0 ? max(levels, log.away.levels(of: node)) : 0
+                if let notice = log.notice(ofAwayLevels: count, of: node, at: time) { append(notice, to: availability) }
+            }
         case .stateComplete(let nodes):
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
                 \.names)
@@ -155,6 +162,8 @@ struct ClusterJournal {
         guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold
         else { return }
         switch notice.meaning {
+        // The cluster decides that.
+        case .absence: return
         // These say that one detector could not judge, while the cluster could.
         case .detectorStopped, .detectorPaused, .machineSuspended, .overloaded, .caughtUp, .clockStepped: return
         default: break
@@ -187,7 +196,7 @@ struct ClusterJournal {
         if event.meaning == .relabelled, !event.labels.isEmpty, event.node.map({ log.labels[$0] }) == event.labels {
             return
         }
-        var event = event
+        var event = log.addingAwayLevels(to: event)
         if case .transition(var change) = event {
             let last = log.lastTransition(on: event.topic)?.verdict
             guard last ?? .forgotten != change.to else { return }

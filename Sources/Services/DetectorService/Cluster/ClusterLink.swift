@@ -124,6 +124,7 @@ struct ClusterOutbox {
     let link: ClusterLink
     var journal: ClusterJournal
     private var events: [EventMessage] = []
+    private var absences: [ClusterLink.Report] = []
 
     init(_ link: ClusterLink, _ journal: ClusterJournal) {
         self.link = link
@@ -142,6 +143,9 @@ struct ClusterOutbox {
         journal.add(own: event, to: availability)
     }
 
+    /// It follows the events before it, so that the return of a restarted node does not count for its former start.
+    mutating func add(_ absence: Absence?, of node: NodeIdentity) { absences.append(.absence(node, absence)) }
+
     mutating func apply(_ input: JournalInput, to availability: AvailabilityLink, time: Timestamp) {
         journal.apply(input, to: availability, time: time)
         if let notice = journal.downtimeOfCluster.take() { link.reports.put(.downtime(notice)) }
@@ -150,5 +154,6 @@ struct ClusterOutbox {
     /// Call it after a batch, so that the levels of a node change together.
     mutating func flush() {
         if !events.isEmpty { link.reports.put(.published(exchange(&events, with: []))) }
+        for report in exchange(&absences, with: []) { link.reports.put(report) }
     }
 }

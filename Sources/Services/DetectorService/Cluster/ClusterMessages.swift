@@ -14,6 +14,8 @@ extension ClusterLink {
         case restored([EventMessage])
         /// Their planned absence was restored.
         case paused([NodeIdentity])
+        /// What the heartbeats of a paused node say; nil once its verdicts say all.
+        case absence(NodeIdentity, Absence?)
         /// The plan of pauses has changed.
         case pauses(PlannedPauses)
         /// The answer to `reportSilence`, which also precedes each suspicion; nil if the detector does not know the node.

@@ -40,6 +40,11 @@ extension EventMessage {
         meaning.map { $0.isAboutPresentLife || $0.amendsVerdicts || $0.isAboutCarrier } ?? true
     }
 
+    /// Whether the incidents of a cluster's detector need this event of its own, because the cluster has none of its kind.
+    package var isOnlyForOwnIncidents: Bool {
+        !isPassedOnByCluster && kind != .incident && meaning?.isAboutAbsence != true
+    }
+
     /// Whether it says that the pause of a node begins, changes, or ends.
     package var isAboutPause: Bool { meaning?.isAboutPause ?? false }
 

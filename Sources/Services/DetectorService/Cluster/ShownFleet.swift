@@ -51,6 +51,19 @@ package struct ShownNode: Sendable {
         }
     }
 
+    /// For a detector that does not watch the node.
+    fileprivate func description(inState own: NodeStatus.State, levels names: [String]) -> NodesAnswer.Node {
+        let described = levels.map {
+            NodesAnswer.Node.AtLevel(
+                state: own.rawValue, verdict: $0.verdict.rawValue, secondsLeft: nil, thresholdSeconds: $0.timeout)
+        }
+        return NodesAnswer.Node(
+            group: identity.group, node: identity.name, key: key.description, state: own.rawValue, late: false,
+            incarnation: incarnation, life: life, restarts: nil, sequence: nil, phi: nil, silenceSeconds: nil,
+            expectedSeconds: nil, missing: 0, discarded: 0, samples: 0, labels: labels,
+            levels: Dictionary(uniqueKeysWithValues: zip(names, described)))
+    }
+
     func overrule(_ node: inout NodesAnswer.Node, levels names: [String]) {
         for (level, name) in names.enumerated() {
             guard let own = (node.levels[name]?.state).flatMap(NodeStatus.State.init(rawValue:)) else { continue }
@@ -100,17 +113,7 @@ extension WatchedFleet {
         let pause = pauses.pause(of: common.identity, labels: common.labels, at: now)
         let own: NodeStatus.State = pause == nil ? .new : .paused
         let names = detector.levels.map(\.name)
-        let levels = common.levels.map {
-            NodesAnswer.Node.AtLevel(
-                state: own.rawValue, verdict: $0.verdict.rawValue, secondsLeft: nil, thresholdSeconds: $0.timeout)
-        }
-        var node = NodesAnswer.Node(
-            group: common.identity.group, node: common.identity.name, key: key.description, state: own.rawValue,
-            late: false,
-            incarnation: common.incarnation, life: common.life, restarts: nil, sequence: nil, phi: nil,
-            silenceSeconds: nil, expectedSeconds: nil,
-            missing: 0, discarded: 0, samples: 0, labels: common.labels,
-            levels: Dictionary(uniqueKeysWithValues: zip(names, levels)))
+        var node = common.description(inState: own, levels: names)
         node.pause = NodesAnswer.Pause(pause, at: now)
         node.alertPause = NodesAnswer.Pause(pauses.alertPause(of: identity, labels: common.labels, at: now), at: now)
         common.overrule(&node, levels: names)

@@ -120,7 +120,7 @@ struct EventLanes {
         switch input {
         case .notice(.node(let notice), _) where notice.change == .relabelled || notice.change == .forgotten:
             node = notice.node
-        case .unpublished(let identity, _): node = identity
+        case .unpublished(let identity, _), .absence(let identity, _): node = identity
         default: return others.append(.input(input))
         }
         // If later verdicts of the node overtook this, subscribers and the state store would end with older facts.

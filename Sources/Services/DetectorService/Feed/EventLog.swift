@@ -10,6 +10,8 @@ import PhiStateStore
 /// one query reads either: all events later than a given sequence.
 struct EventLog: Sendable {
     let epoch: UInt64
+    /// The names of the present levels, in order.
+    let levels: [String]
     private(set) var lastSequence: UInt64 = 0
     /// Sequence of the last event per level.
     private(set) var lastOfLevel: [String: UInt64] = [:]
@@ -29,14 +31,19 @@ struct EventLog: Sendable {
     private var latest: [PackedTopic: UInt64] = [:]
     /// Those that the last event of each node has shown.
     private(set) var labels = NodeLabels()
+    private(set) var away = AwayNodes()
 
-    init(epoch: UInt64, capacity: Int) { (self.epoch, self.capacity) = (epoch, max(1, capacity)) }
+    init(epoch: UInt64, levels: [String] = Level.standard.map(\.name), capacity: Int) {
+        self.epoch = epoch
+        self.levels = levels
+        self.capacity = max(1, capacity)
+    }
 
     /// Continues the log of an earlier run.
     ///
     /// - Parameter levels: The present levels. Events of other levels are not part of the state.
     init(_ found: StoreContents, levels: [String], capacity: Int) {
-        self.init(epoch: found.epoch, capacity: capacity)
+        self.init(epoch: found.epoch, levels: levels, capacity: capacity)
         lastSequence = found.lastSequence
         recent += found.log.suffix(self.capacity)
         for event in recent { if let level = event.names.level { lastOfLevel[level] = event.sequence } }
@@ -55,6 +62,7 @@ struct EventLog: Sendable {
             counts[level, default: [:]][verdict, default: 0] += 1
             lastOfLevel[level] = max(lastOfLevel[level] ?? 0, event.sequence)
         }
+        away = AwayNodes(in: found, levels: levels)
     }
 
     /// Nil if the topic has none, or its node is forgotten.
@@ -84,6 +92,9 @@ struct EventLog: Sendable {
         latest[topic] = lastSequence
         guard case .transition(let transition) = message else {
             if message.meaning == .forgotten { latest[topic] = nil }
+            if case .absence(let change)? = message.meaning, let node = message.node {
+                away.note(levels: change.awayLevels, of: node, at: lastSequence)
+            }
             if let life = PresentLife(message), let node = message.node {
                 labels[node] = message.labels
                 updateState(of: node, with: life)
@@ -106,9 +117,14 @@ struct EventLog: Sendable {
             state.append(event)
             storedBytes += event.memory
         }
+        if !away.isEmpty, let node = message.node { removeUnlessAway(node) }
         // Superseded events are removed once they are the majority, so an event costs constant time on average.
         if state.count > 64, 2 * superseded > state.count { removeSuperseded() }
         return event
+    }
+
+    private mutating func removeUnlessAway(_ node: NodeIdentity) {
+        if away.levels(of: node) > 0, overruledLevels(of: node).isEmpty { away.remove(node) }
     }
 
     private mutating func updateState(of node: NodeIdentity, with life: PresentLife) {

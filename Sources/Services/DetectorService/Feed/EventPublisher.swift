@@ -192,6 +192,10 @@ struct EventPublisher: ~Copyable {
             let message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
             batch.unlogged.append(message)
             try number(message)
+        case .absence(let node, let absence):
+            cluster?.add(absence, of: node)
+            let time = links.clocks.civilTime(of: links.now)
+            if let notice = log.notice(ofAwayLevels: absence?.levels ?? 0, of: node, at: time) { try number(notice) }
         case .reset(let port): try reset(port)
         case .changed(let changes): batch.changes += changes
         case .unpublished(_, let change): batch.changes.append(change)
@@ -230,6 +234,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
+        let message = log.addingAwayLevels(to: message)
         let event = StoredEvent(message)
         if store != nil, let change = log.change(by: message) { batch.changes.append(change) }
         batch.packedEvents.append(log.append(event, of: message))
@@ -308,7 +313,7 @@ struct EventPublisher: ~Copyable {
         incidents.link.put(beacon, at: now)
         sockets.subscribers.answer(from: log, isTimeUp: true)
         cluster?.journal.answerSubscribers(isTimeUp: true)
-        members.answerAll(from: verdicts, after: beacon)
+        members.answerAll(from: verdicts, after: beacon, heldPausedGroups: turn.heldPausedGroups)
         sendReplies()
     }
 
@@ -387,11 +392,7 @@ struct EventPublisher: ~Copyable {
     private func describe(_ status: DetectorStatus) -> StatusAnswer {
         var answer = StatusAnswer(
             epoch: log.epoch, sequence: log.lastSequence,
-            uptimeSeconds: (links.now - started).nanoseconds.seconds,
-            levels: status.policies.levels.indices.map { level in
-                let effectivePolicy = status.policies.effectivePolicy(nil, level: level)
-                return StatusAnswer.LevelPolicy(name: levels[level].name, policy: effectivePolicy.policy.description)
-            },
+            uptimeSeconds: (links.now - started).nanoseconds.seconds, levels: status.levelPolicies,
             nodes: status.nodes, heartbeats: status.heartbeats, malformed: status.malformed,
             timestampUncertaintySeconds: status.timestampUncertaintySeconds,
             endpoints: endpoints.addresses,

@@ -32,6 +32,8 @@ enum EventPublisherInput: Sendable {
         case changed([StoreChange])
         /// A change of a node that has no verdict, and so no event.
         case unpublished(NodeIdentity, StoreChange)
+        /// Nil once the node's verdicts say all.
+        case absence(NodeIdentity, Absence?)
         /// Peers filled the memory of the socket for events or requests.
         case reset(ServicePort)
     }
@@ -102,6 +104,13 @@ package struct DetectorStatus: Sendable {
     var maintenance: [NodeSelection] = []
     var alertPauses: [AlertPause] = []
     var isDroppingMalformed = false
+
+    var levelPolicies: [StatusAnswer.LevelPolicy] {
+        policies.levels.enumerated().map { index, level in
+            let effectivePolicy = policies.effectivePolicy(nil, level: index)
+            return StatusAnswer.LevelPolicy(name: level.name, policy: effectivePolicy.policy.description)
+        }
+    }
 
     var warnings: [String] {
         let counts = malformed.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }

@@ -13,6 +13,7 @@ struct MemberRequests {
 
     private struct Request {
         var query: MembersQuery
+        let level: Int
         /// Of the transitions at its level, and of the notices about the same nodes.
         let prefixes: [[UInt8]]
         let sink: ReplySink
@@ -26,12 +27,15 @@ struct MemberRequests {
     private var listeningSeconds = 0.0
     /// Nil outside a cluster.
     var scope: VerdictScope?
+    private var heldPausedGroups: [String] = []
 
     init(levels: [String]) { self.levels = levels }
 
     mutating func add(_ query: MembersQuery, rights: Rights?, sink: ReplySink, log: EventLog) throws(ControlError) {
         guard waiting.count < Self.capacity else { throw .tooManyRequests }
-        let request = Request(query: query, prefixes: try prefixes(of: query, visibleWith: rights), sink: sink)
+        let prefixes = try prefixes(of: query, visibleWith: rights)
+        let level = query.level.flatMap(levels.firstIndex) ?? 0
+        let request = Request(query: query, level: level, prefixes: prefixes, sink: sink)
         if let rest = answer(request, from: log, mayWait: true) { waiting.append(rest) }
     }
 
@@ -43,7 +47,8 @@ struct MemberRequests {
     }
 
     /// Call it once a second. Counting the calls leaves out the time in which the process was stopped.
-    mutating func answerAll(from log: EventLog, after beacon: Beacon) {
+    mutating func answerAll(from log: EventLog, after beacon: Beacon, heldPausedGroups: [String] = []) {
+        self.heldPausedGroups = heldPausedGroups
         // A single beacon may meet a pause of a tenth of a second.
         if beacon.listening == .recovering, self.beacon?.listening == .recovering { isRecovering = true }
         if beacon.listening == .yes { isRecovering = false }
@@ -77,7 +82,7 @@ struct MemberRequests {
         let news =
             query.epoch == log.epoch
             ? log.events(since: query.since, prefixes: request.prefixes, limit: query.limit) : nil
-        var events = news?.events.filter { $0.meaning?.isAboutPresentLife ?? true } ?? []
+        var events = news?.events.compactMap { log.forMembers(news: $0, level: request.level) } ?? []
         var header = header(for: query.group)
         header.epoch = log.epoch
         header.through = news?.through ?? log.lastSequence
@@ -91,7 +96,7 @@ struct MemberRequests {
         }
         if let cursor = header.cursor, !header.more {
             let state = log.snapshot(since: UInt64(clamping: cursor), prefixes: request.prefixes, limit: query.limit)
-            events += state.events
+            events += state.events.map { log.forMembers(state: $0, level: request.level) }
             header.more = state.more
             header.cursor = state.more ? Int(clamping: state.through) : nil
         }
@@ -109,7 +114,7 @@ struct MemberRequests {
             header.stale = "The detector has just started or resumed, and is still waiting for its nodes."
         } else if scope == .local {
             header.stale = "The detector cannot reach its cluster, and relies on its own verdicts."
-        } else if beacon?.holds?.contains(where: { $0 == "all" || $0 == group ?? $0 }) == true {
+        } else if ((beacon?.holds ?? []) + heldPausedGroups).contains(where: { $0 == "all" || $0 == group ?? $0 }) {
             header.stale = "Many nodes fell silent at once, so the detector holds its suspicions."
         }
         return header

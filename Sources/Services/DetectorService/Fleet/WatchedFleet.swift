@@ -11,6 +11,7 @@ struct WatchedFleet: ~Copyable {
 
     var recorded: RecordingDetector
     var pauses: PausePlan
+    var pausedNodes: PausedNodes
     /// Nil outside a cluster.
     var sharing: FleetSharing?
     /// The `min_trusted` of each group, for explanations.
@@ -35,6 +36,7 @@ struct WatchedFleet: ~Copyable {
     private(set) var wallOffset: Int64
 
     init(_ detector: Detector, labels: NodeLabels, pauses: PausePlan, wallOffset: Int64, at now: Instant) {
+        pausedNodes = PausedNodes(of: detector, at: now)
         recorded = RecordingDetector(detector, at: now)
         self.labels = labels
         self.pauses = pauses
@@ -56,6 +58,8 @@ struct WatchedFleet: ~Copyable {
         case .heartbeats(_, let now), .ping(_, let now):
             noteReturns(inEventsFrom: count, at: now)
             noteGoodbyes(inEventsFrom: count, at: now)
+        case .advance(let now): pausedNodes.advance(to: now, in: recorded.detector, plan: pauses)
+        case .queued(let heartbeats, _): pausedNodes.note(heartbeats)
         default: break
         }
     }
@@ -81,7 +85,10 @@ struct WatchedFleet: ~Copyable {
             apply(.absence(NodeKey(of: change.node), for: time, at: now))
         }
     }
-    mutating func advance(to now: Instant) { recorded.advance(to: now, into: &events) }
+    mutating func advance(to now: Instant) {
+        recorded.advance(to: now, into: &events)
+        pausedNodes.advance(to: now, in: recorded.detector, plan: pauses)
+    }
 
     /// - Returns: False if there is no room for one more node.
     mutating func announce(_ announcement: NodeAnnouncement, at now: Instant) -> Bool {
@@ -208,6 +215,7 @@ struct WatchedFleet: ~Copyable {
             while let node = released.popLast() { forgetLabels(ifUnknown: node) }
         }
         guard !events.isEmpty else { return nil }
+        pausedNodes.note(events, in: recorded.detector.inspector, plan: pauses, at: now())
         if sharing != nil {
             noteChangedJobs(in: events)
             for report in ClusterLink.Silence.reports(after: events, in: self, at: now()) { sharing?.report(report) }

@@ -72,7 +72,10 @@ struct DetectorLoop: ~Copyable {
             let isBusy = intake.hasClosedConnections || fleet.detector.isChangingPolicies
             let ownWork = isBusy ? asleep : requests.workDue(at: asleep) ?? fleet.pauses.nextWindow
             let workDue = min(ownWork, hosts.due ?? .never)
-            guard let wakeUp = turn.sleep(at: asleep, nextDeadline: fleet.recorded.nextDeadline, workDue: workDue)
+            guard
+                let wakeUp = turn.sleep(
+                    at: asleep, nextDeadline: fleet.pausedNodes.nextCheck(or: fleet.recorded.nextDeadline),
+                    workDue: workDue)
             else {
                 carryOutEffects()
                 continue
@@ -109,6 +112,7 @@ struct DetectorLoop: ~Copyable {
             at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups,
             silentCarriers: fleet.detector.silentCarriers, sharedNames: fleet.detector.sharedNames)
         if !report.heldGroups.isEmpty { report.heldCarriers = fleet.detector.inspector.heldCarriers }
+        report.heldPausedGroups = fleet.pausedNodes.heldGroups
         links.report.note(report)
     }
 
@@ -124,14 +128,15 @@ struct DetectorLoop: ~Copyable {
     private mutating func detect() throws(ZeroMQError) {
         let start = links.now
         let unread = intake.beginTurn()
-        let isDeciding = fleet.recorded.isDue(at: start)
+        let isDeciding = fleet.recorded.isDue(at: start) || fleet.pausedNodes.isDue(at: start)
         receiveCalls(isDeciding: isDeciding, at: start)
         let answers = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
         let isEmpty = try drain(since: start, isDeciding: isDeciding)
         let count = intake.endTurn(since: start, &fleet)
         if isEmpty { turn.rest(after: count, shortestInterval: fleet.recorded.dequeueShortestInterval()) }
         let ending = turn.drained(
-            completely: isEmpty, since: start, unread: unread, nextDeadline: fleet.recorded.nextDeadline,
+            completely: isEmpty, since: start, unread: unread,
+            nextDeadline: fleet.pausedNodes.nextCheck(or: fleet.recorded.nextDeadline),
             at: links.now)
         carryOutEffects()
         if let target = ending.advanceTo { advance(to: min(target, fleet.pauses.nextWindow - .nanoseconds(1))) }
@@ -230,6 +235,9 @@ struct DetectorLoop: ~Copyable {
         }
         for notice in fleet.dequeueNotices(at: links.now) {
             links.publisher.put(.notice(.node(notice), at: links.now))
+        }
+        for (node, absence) in fleet.pausedNodes.dequeueChanges() {
+            links.publisher.put(.numbered(.absence(node, absence)))
         }
         for (node, change) in fleet.dequeueUnpublishedChanges(at: links.now) where learnedState != nil {
             links.publisher.put(.numbered(.unpublished(node, change)))

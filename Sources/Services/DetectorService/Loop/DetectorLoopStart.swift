@@ -50,6 +50,7 @@ struct DetectorLoopStart {
         }
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
+        fleet.pausedNodes.restore(recovered.awayLevels(among: configuration.levels), in: detector)
         fleet.sharing = cluster.map { link in FleetSharing { link.fleet } }
         if !restored.events.isEmpty {
             var batch = fleet.labelled(restored.events, at: now)

@@ -12,6 +12,8 @@ final class LoopReport: Sendable {
         var listening: Listening
         /// Groups whose suspicions are held; nil stands for all nodes.
         var heldGroups: [String?] = []
+        /// Groups with paused nodes that stay members only because many nodes fell silent at once.
+        var heldPausedGroups: [String] = []
         var heldCarriers: [HeldCarrier] = []
         /// Nil until the loop has turned once.
         var silentCarriers: [Carrier]?

@@ -25,6 +25,8 @@ struct PauseEntry: Sendable {
     var endsWhenHeard = false
     /// Whether the pause is for incidents alone, and never reaches the detector.
     var isAlertsOnly = false
+    /// Whether the node has paused itself.
+    var isOwn = false
 
     /// The same in all detectors of a cluster, so that a node that is resumed at one of them leaves the window everywhere.
     static func id(of window: MaintenanceWindow, endingAt end: Int64) -> Int64 {
@@ -60,6 +62,7 @@ extension PauseEntry {
             reason = request.reason
             endsWhenHeard = request.endsWhenHeard
             isAlertsOnly = request.isAlertsOnly
+            isOwn = request.isOwn
             // Earlier versions stored no id with requests either.
             kind = frame.id == 0 && reason == Self.reasonOfWindows ? .window : .request
         case .detector(.resume(let resumed))?:
@@ -78,7 +81,8 @@ extension PauseEntry {
     func stored(wallOffset: Int64) -> StoredSelectionPause? {
         // The row has the end, so the request's duration does not matter.
         let request = try? PauseRequest(
-            target, for: .seconds(1), endsWhenHeard: endsWhenHeard, isAlertsOnly: isAlertsOnly, reason: reason)
+            target, for: .seconds(1), endsWhenHeard: endsWhenHeard, isAlertsOnly: isAlertsOnly, isOwn: isOwn,
+            reason: reason)
         guard let request else { return nil }
         var frame = ControlFrame(.detector(isPause ? .pause(request) : .resume(target)))
         switch kind {

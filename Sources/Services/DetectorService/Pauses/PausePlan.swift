@@ -67,6 +67,11 @@ struct PausePlan {
         return Self.union(of: entries(covering: node, labels: labels, at: now).filter(\.isAlertsOnly))
     }
 
+    /// Nil unless the node has paused itself.
+    func endOfOwnPause(of key: NodeKey, at now: Instant) -> Instant? {
+        ofNodes[key]?.lazy.filter { $0.isOwn && $0.until > now }.map(\.until).max()
+    }
+
     /// A pause that is over stays in the list until `removeEnded`. By then a window that follows it has begun, so there is no gap.
     func alertPauses(at now: Instant) -> [AlertPause] {
         guard alertPauseCount > 0 else { return [] }
@@ -115,6 +120,7 @@ struct PausePlan {
     mutating func add(_ request: PauseRequest, until: Instant, at now: Instant) throws(ControlError) {
         func isCorrected(_ entry: PauseEntry) -> Bool {
             entry.kind == .request && entry.target == request.target && entry.isAlertsOnly == request.isAlertsOnly
+                && entry.isOwn == request.isOwn
         }
         let others = ofSelections.count { $0.kind == .request && $0.until > now && !isCorrected($0) }
         if case .all = request.target, others >= Self.maxSelections {
@@ -126,7 +132,7 @@ struct PausePlan {
         add(
             PauseEntry(
                 id: nextID(at: now), kind: .request, target: request.target, until: until, reason: request.reason,
-                endsWhenHeard: request.endsWhenHeard, isAlertsOnly: request.isAlertsOnly))
+                endsWhenHeard: request.endsWhenHeard, isAlertsOnly: request.isAlertsOnly, isOwn: request.isOwn))
     }
 
     /// Ends the requests and windows of exactly this selection, so that they pause no further node.

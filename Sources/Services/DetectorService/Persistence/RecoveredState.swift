@@ -57,7 +57,7 @@ struct RecoveredState {
     /// - Returns: A function that waits for that log, or gives a new one. Call it once.
     func restoringLog(of configuration: ServiceConfiguration) throws(ZeroMQError) -> () -> EventLog {
         let (levels, capacity) = (configuration.levels.map(\.name), configuration.limits.events)
-        let new = EventLog(epoch: Self.unixMilliseconds, capacity: capacity)
+        let new = EventLog(epoch: Self.unixMilliseconds, levels: levels, capacity: capacity)
         guard let found = kept?.found else { return { new } }
         let restored = try Mailbox<EventLog>()
         let thread = try SocketThread(name: "phi-restore") {
@@ -70,6 +70,11 @@ struct RecoveredState {
     }
 
     var labels: NodeLabels { kept.map { NodeLabels(of: $0.found.nodes.values) } ?? NodeLabels() }
+
+    /// By node, the number of levels at which it was away in a pause.
+    func awayLevels(among levels: [Level]) -> [NodeIdentity: Int] {
+        kept.map { AwayNodes(in: $0.found, levels: levels.map(\.name)).all } ?? [:]
+    }
 
     /// What was reported as the reason why nodes are down.
     var failures: [NodeIdentity: String] {

@@ -137,10 +137,7 @@ extension SystemTests {
         ]
         @Test(arguments: requests)
         func `pauses, resumes, and forgets`(line: String, request: String, answer: String, text: String) async throws {
-            let remark =
-                "Subscribers will not learn of a death during the pause. To spare only people, use --alerts-only."
-            let lines = line.hasPrefix("pause") ? [text, remark] : [text]
-            try await expect(line, sends: request, answer: answer, prints: lines)
+            try await expect(line, sends: request, answer: answer, prints: [text])
         }
 
         @Test func `prints the answer unchanged with --json, including keys of later versions`() async throws {

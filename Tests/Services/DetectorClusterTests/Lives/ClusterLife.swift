@@ -16,6 +16,8 @@ struct ClusterLife {
         var pausedUntil: Instant?
         /// When it was last down, or no working detector could hear it. Then a suspicion is no fault of the cluster.
         var excused: Instant?
+        /// When it last sent a heartbeat.
+        var lastBeat = Instant(nanoseconds: 0)
     }
     static let keys = ClusterKeys(cluster: "c")
     static let leaders = keys.prefix + "leader/"
@@ -46,6 +48,7 @@ struct ClusterLife {
 
     mutating func start(_ name: String, from state: ClusteredDetector.State = .init()) throws {
         detectors[name] = try ClusteredDetector(name, replicas: replicas, state: state, server: server)
+        detectors[name]?.members = try ClusterMembers(state.journal)
     }
 
     var view: ClusterView {
@@ -71,11 +74,13 @@ struct ClusterLife {
             }
             server.now = end
             checkWrites()
+            checkAbsences()
         }
     }
 
     mutating func beat(_ index: Int, isLeaving: Bool = false) {
         nodes[index].sequence += 1
+        if nodes[index].isUp { nodes[index].lastBeat = now }
         let node = nodes[index]
         let heartbeat = Heartbeat(
             key: node.key, incarnation: node.incarnation, sequence: node.sequence, announcedInterval: 1_000_000_000,
@@ -114,6 +119,20 @@ struct ClusterLife {
         }
     }
 
+    /// No pause takes a living node from the members, or brings a dead one back.
+    private mutating func checkAbsences() {
+        for name in names {
+            for (identity, isAway) in detectors[name]?.members?.dequeueAbsences() ?? [] {
+                guard let node = nodes.first(where: { $0.identity == identity }) else { continue }
+                let isExcused = node.excused.map { now - $0 < .seconds(15) } ?? false
+                // A detector without etcd knows only what it hears itself.
+                let isAlone = detectors[name]?.part.member.table.isAlone == true
+                expect(!isAway || isExcused || isAlone, "blame: the living \(identity) is away at \(name)")
+                expect(isAway || now - node.lastBeat < .seconds(15), "revival: the dead \(identity) is back at \(name)")
+            }
+        }
+    }
+
     /// The promises that are broken at present. Each may be, for a while after a fault.
     var differences: [String] {
         let view = view
@@ -126,7 +145,11 @@ struct ClusterLife {
                 let isHeard = node.isUp && node.knows.contains { detectors[$0] != nil }
                 if !isHeard { continue }
             }
+            let isMember = detectors.values.flatMap { $0.members?.isMemberAtLevels(name) ?? [] }
             guard node.isUp else {
+                if node.pausedUntil != nil, !hasLostIntervals, isMember.contains(true) {
+                    found.append("dead: \(name) is a member")
+                }
                 if isPresent { found.append("dead: \(name) is present") }
                 if verdicts.contains(.trusted),
                     node.pausedUntil.map({ $0 < now - .seconds(hasLostIntervals ? 660 : 10) }) ?? true
@@ -141,6 +164,7 @@ struct ClusterLife {
                 continue
             }
             if !isPresent { found.append("living: \(name) is absent") }
+            if isMember.contains(false) { found.append("living: \(name) is no member") }
             let owners = detectors.values.first?.part.member.owners[node.key.firstByte] ?? []
             if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.part.status.warning == nil }) {
                 found.append("unreported: \(name) reaches none of its owners")

@@ -37,6 +37,8 @@ final class ClusteredDetector {
         var memory = ClusterMemory()
         /// As `EtcdConnection.tokens`.
         var passedTokens: [String: Int64] = [:]
+        /// That of `ClusterMembers`.
+        var journal = EventLog(epoch: 1, capacity: 1000)
     }
 
     private final class Snapshot: Sendable { let fleet = Mutex(ShownFleet()) }
@@ -58,6 +60,8 @@ final class ClusteredDetector {
     /// Since when its process does not run. Its reports wait meanwhile, as requests do in the system's queues.
     private(set) var frozenSince: Instant?
     var onEffects: (ClusterEffects) -> Void = { _ in }
+    /// Nil unless a test follows the members.
+    var members: ClusterMembers?
     var onEvents: ([EventMessage]) -> Void = { _ in }
 
     private let server: EtcdServer
@@ -113,7 +117,9 @@ final class ClusteredDetector {
 
     /// - Parameter isLearned: False if it is killed before it has stored what it learned.
     func state(isLearned: Bool, at now: Instant) -> State {
-        State(run: run.state(isLearned: isLearned, at: now), memory: part.memory, passedTokens: etcd.tokens)
+        var state = State(run: run.state(isLearned: isLearned, at: now), memory: part.memory, passedTokens: etcd.tokens)
+        state.journal = members?.log ?? state.journal
+        return state
     }
 
     // MARK: Nodes
@@ -190,6 +196,7 @@ final class ClusteredDetector {
         let messages = run.dequeueMessages(at: server.now)
         onEvents(messages)
         reports.put(run.fleet.dequeueReports() + (messages.isEmpty ? [] : [.published(messages)]), at: server.now)
+        reports.put(run.fleet.pausedNodes.dequeueChanges().map { .absence($0.node, $0.absence) }, at: server.now)
     }
 
     private func step(_ inputs: [ClusterPart.Input]) {
@@ -217,6 +224,7 @@ final class ClusteredDetector {
         for answer in effects.answers { operators.answer(answer.ticket, with: answer) }
         orders.put(effects.orders, at: now)
         refusal = effects.refusal?.description ?? refusal
+        members?.apply(effects.journal, at: now)
         onEffects(effects)
     }
 

@@ -15,6 +15,23 @@ private let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]
         try world.run(nodes: seed % 250 == 249 ? 300 : 1 + Int(seed % 8))
     }
 
+    @Test(.serialized, arguments: historySeeds(250, quickly: 25)) func `lose the dead in pauses, and keep the living`(
+        seed: UInt64
+    ) throws {
+        var world = try PausedMemberWorld(seed: seed)
+        try world.run()
+    }
+
+    @Test func `are often lost in the pauses of these histories`() throws {
+        var losses = 0
+        for seed in 3..<7 as Range<UInt64> {
+            var world = try PausedMemberWorld(seed: seed)
+            try world.run()
+            losses += world.lossesInPauses
+        }
+        #expect(losses >= 4)
+    }
+
     @Test(.enabled(if: python != nil, "needs Python: run tools/test")) func `are the same in Python`() throws {
         let file = URL(fileURLWithPath: temporaryPath())
         defer { try? FileManager.default.removeItem(at: file) }

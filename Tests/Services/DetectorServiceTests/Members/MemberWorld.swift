@@ -5,7 +5,7 @@ import Testing
 
 @testable import PhiClient
 
-/// Processes that die, restart, freeze, and change their labels, a detector that restarts, and a reader that naps. A step is a second.
+/// Processes that die, restart, freeze, are paused, and change their labels, a detector that restarts, and a reader that naps. A step is a second.
 struct MemberWorld {
     private var random: SplitMix64
     private var now = Instant.seconds(1000)
@@ -76,6 +76,9 @@ struct MemberWorld {
                 judge.lives[index].frozenUntil = now + .seconds(.random(in: 1...80, using: &random))
                 judge.lives[index].wasFrozen = true
             case 6: judge.lives[index].announcement = try announcement(of: node, index)
+            case 7...8:
+                try service.pause(PauseRequest(node, for: .seconds(.random(in: 1...300, using: &random))), at: now)
+            case 9: service.resume(node, at: now)
             default: break
             }
         }

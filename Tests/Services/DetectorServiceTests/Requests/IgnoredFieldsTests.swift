@@ -78,9 +78,12 @@ import Testing
             "from": #""2026-01-01T00:00:00Z""#, "to": #""2026-01-02T00:00:00Z""#, "nodes": #""db/*""#,
             "group": #""edge""#, "level": #""evict""#, "policy": #""phi=4""#, "unset": "true", "seconds": "7",
             "labels": #"["a"]"#, "until_heard": "true", "reason": #""why""#, "on": "false", "state": #""new""#,
-            "fields": #"["phi"]"#, "order": #""name""#, "buckets": "8", "outages": "9",
+            "fields": #"["phi"]"#, "order": #""name""#, "buckets": "8", "outages": "9", "own": "true",
         ]
-        #expect(values.count + 2 == Mirror(reflecting: ControlFrame(id: 0, action: "")).children.count)
+        let frame = ControlFrame(id: 0, action: "")
+        let fieldCount = Mirror(reflecting: frame).children.count + Mirror(reflecting: frame.pauseFlags).children.count
+        // `id`, `do`, and `pauseFlags` itself have no values.
+        #expect(values.count + 3 == fieldCount)
         let needed = ["node": #""db/a""#, "seconds": "1", "level": #""suspect""#, "policy": #""phi=3""#, "on": "true"]
             .filter { action.fields.contains($0.key) && action != .nodes && (action != .whatIf || $0.key != "node") }
         func request(_ fields: [String: String]) -> ControlRequest? {
