@@ -85,8 +85,8 @@ def test_no_refusal_costs_the_run_of_a_job(run, program):
         assert job.wait() == status, options
         assert "phi: " in job.whole_log()
         assert (run.folder / "ran").exists() == ("touch" in options)
-        ending = "suspected" if status == 1 else "trusted"
-        until("the report", lambda node=f"jobs/{number}", state=ending: json.loads(detector.phi("status", node, f"--state={state}", "--json"))["nodes"])
+        states = ["--state=suspected"] if status == 1 else ["--state=learning", "--state=trusted"]
+        until("the report", lambda node=f"jobs/{number}", states=states: json.loads(detector.phi("status", node, *states, "--json"))["nodes"])
 
 
 def test_every_door_refuses_a_level_that_the_detector_lacks(run):

@@ -131,13 +131,13 @@ import Testing
 
     @Test func `warns about unknown PHI_ variables`() throws {
         let environment = [
-            "PHI_NOTIFIER": "a", "PHI_COLOUR": "red", "PHI_CONFIG": "phi.yaml", "PHI_PYTHON": "python3", "PATH": "/bin",
+            "PHI_PORT": "a", "PHI_COLOUR": "red", "PHI_CONFIG": "phi.yaml", "PHI_PYTHON": "python3", "PATH": "/bin",
             "PHI_WARNINGS_AS_ERRORS": "1",
         ]
         #expect(
             try read(environment: environment).warnings == [
                 #"unknown environment variable "PHI_COLOUR" is ignored"#,
-                #"unknown environment variable "PHI_NOTIFIER" is ignored: did you mean "PHI_NOTIFY"?"#,
+                #"unknown environment variable "PHI_PORT" is ignored"#,
             ])
     }
 

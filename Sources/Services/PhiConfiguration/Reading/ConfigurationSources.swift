@@ -99,9 +99,7 @@ extension ConfigurationBuilder {
                 report(
                     .variable(name.escapingControls), "unknown environment variable: write \(correction), or unset it")
             } else if !ConfigurationSources.otherVariables.contains(name) {
-                let ignored = "unknown environment variable \"\(name.escapingControls)\" is ignored"
-                let nearest = name.nearest(in: keys.keys.sorted())
-                warnings.append(nearest.map { "\(ignored): did you mean \"\($0)\"?" } ?? ignored)
+                warnings.append("unknown environment variable \"\(name.escapingControls)\" is ignored")
             }
         }
         return warnings
