@@ -10,7 +10,7 @@ if not importlib.util.find_spec("zmq"):
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/lib"))
 from compatibility.behaviour import promises
 from compatibility.behaviour.of_leaders import REPORTED, RUNS, STOPPED
-from compatibility.release import EXCEPTIONS, Release
+from compatibility.release import Interfaces
 from compatibility.scripts import Outcome
 from harness import Failure
 
@@ -70,29 +70,19 @@ class SealedRelease(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        self.release = Release("0.7.0", Path(folder.name))
-        self.release.folder.mkdir(parents=True)
-        (self.release.root / EXCEPTIONS).touch()
-        self.release.snapshot("words").write_text("former\n")
-        self.release.seal()
+        self.release = Interfaces("0.9.0", Path(folder.name))
+        self.release.write({"behaviour/absence": {KEY: RUNS}})
 
     def changed_files(self):
         return [Path(finding.thing).name for finding in self.release.changed_files()]
 
-    def test_an_added_snapshot_is_sealed(self):
-        self.release.add_snapshot("behaviour/absence", {KEY: RUNS})
+    def test_a_snapshot_is_sealed(self):
         self.assertEqual(self.changed_files(), [])
         self.release.snapshot("behaviour/absence").write_text("changed\n")
         self.assertEqual(self.changed_files(), ["absence.txt"])
 
-    def test_an_added_snapshot_does_not_seal_the_change_of_another_file(self):
-        self.release.snapshot("words").write_text("changed\n")
-        self.release.add_snapshot("behaviour/absence", {KEY: RUNS})
-        self.assertEqual(self.changed_files(), ["words.txt"])
-
     def test_a_scene_that_stops_is_a_finding_even_if_its_facts_agree(self):
         scene = SCENES["absence"]
-        self.release.add_snapshot(scene.snapshot, {KEY: RUNS})
-        self.assertEqual(promises.compare(scene, Outcome({KEY: RUNS}), [self.release]), [])
-        (finding,) = promises.compare(scene, Outcome({KEY: RUNS}, "waited in vain"), [self.release])
+        self.assertEqual(promises.compare(scene, Outcome({KEY: RUNS}), self.release), [])
+        (finding,) = promises.compare(scene, Outcome({KEY: RUNS}, "waited in vain"), self.release)
         self.assertIn("waited in vain", finding.problem)

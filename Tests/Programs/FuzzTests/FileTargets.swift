@@ -38,9 +38,10 @@ extension FuzzTarget {
     private static let configuration = FuzzTarget("configuration") {
         let notify =
             "notify:\n  - {alertmanager: 'http://127.0.0.1:1', every: 1m, labels: {team: a}}\n  - exec: 'true'\n"
-        return try repositoryFiles(in: "Tests/Compatibility/0.2.0/configuration") + [
-            repositoryFile("examples/phi.yaml"), Array(notify.utf8),
+        let files = [
+            "Tests/Compatibility/interfaces/configuration/keys.yaml", "examples/phi.yaml", "examples/site/phi.yaml",
         ]
+        return try files.map(repositoryFile) + [Array(notify.utf8)]
     } parse: { bytes in
         _ = try ConfigurationSources(file: ("phi.yaml", bytes)).read { _ in nil }.yaml
     }

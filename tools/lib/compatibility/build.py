@@ -28,19 +28,6 @@ class Build:
         """It has the modules of all libraries. An optimised build has only those that the programs use."""
         return self.source / ".build/debug"
 
-    @property
-    def is_optimised(self) -> bool:
-        """Any program outside the debug folder counts as optimised."""
-        return self.phi.resolve().parent != self.debug_folder.resolve()
-
     @cached_property
     def version(self) -> str:
         return subprocess.check_output([self.phi, "--version"], text=True, env=ENVIRONMENT).strip()
-
-    def since(self, version: str) -> bool:
-        return ordered(self.version) >= ordered(version)
-
-    def page(self, name: str) -> str:
-        """A page of the reference; empty if there is none."""
-        pages = [self.source / folder / name for folder in ("docs/reference", "docs")]
-        return next((page.read_text() for page in pages if page.exists()), "")

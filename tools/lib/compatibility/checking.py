@@ -4,9 +4,9 @@ from functools import partial
 from pathlib import Path
 
 from . import (
+    breaks,
     commands,
     configuration,
-    killed_starts,
     layouts,
     python_api,
     shapes,
@@ -16,39 +16,34 @@ from . import (
 )
 from .behaviour import promises
 from .build import Build
-from .facts import Facts, Finding, broken
-from .release import Release
-from .scripts import SCENES, SLOW, SURPRISES, Script, play, side_by_side
+from .facts import CHECK, Facts, Finding, broken
+from .release import Interfaces, Release
+from .scripts import SCENES, SLOW, SURPRISES, Script, play, side_by_side, snapshot_of
+from .upgrades import killed_starts
 
 Job = Callable[[], list[Finding]]
-KEEP = "Keep it working beside what replaces it."
+KEEP = "The manual of that release shows it, so programs may depend on it."
 READ = "Keep reading what the release stored: a layout that changes needs the next number, and the old one its own branch."
 
 
-def check_commands(build: Build, releases: list[Release]) -> list[Finding]:
-    present = commands.observe(build)
-    advice = "Keep accepting it, at least as a hidden alias."
-    return [finding for release in releases for finding in broken(release.version, release.promises("commands"), present, advice, commands.keeps)]
+def check_commands(build: Build, release: Interfaces) -> list[Finding]:
+    return list(broken(release.version, release.promises("commands"), commands.observe(build), KEEP, commands.keeps))
 
 
-def check_configuration(build: Build, release: Release) -> list[Finding]:
-    present = configuration.observe(build, release.folder / "configuration")
-    promised = release.promises("configuration") | configuration.combinations(release.version)
-    return list(broken(release.version, promised, present, "Keep accepting it, at least as an alias."))
+def check_configuration(build: Build, release: Interfaces) -> list[Finding]:
+    return list(broken(release.version, release.promises("configuration"), configuration.observe(build, release.configuration), KEEP))
 
 
-def check_words(build: Build, releases: list[Release]) -> list[Finding]:
-    present = words.observe(build)
-    return [finding for release in releases for finding in broken(release.version, release.promises("words"), present, KEEP)]
+def check_words(source: Path, release: Interfaces) -> list[Finding]:
+    return list(broken(release.version, release.promises("words"), words.observe(source), KEEP))
 
 
-def check_swift(build: Build, releases: list[Release]) -> list[Finding]:
-    return list(swift_api.check(swift_api.Modules.of(build), {release.version: release.promises("swift") for release in releases}))
+def check_swift(build: Build, release: Interfaces) -> list[Finding]:
+    return list(swift_api.check(swift_api.Modules.of(build), release.version, release.promises("swift")))
 
 
-def check_python(folder: Path, releases: list[Release]) -> list[Finding]:
-    present = python_api.observe(str(folder))
-    return [finding for release in releases for finding in broken(release.version, release.promises("python"), present, KEEP)]
+def check_python(folder: Path, release: Interfaces) -> list[Finding]:
+    return list(broken(release.version, release.promises("python"), python_api.observe(str(folder)), KEEP))
 
 
 def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
@@ -56,19 +51,14 @@ def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
     return [finding for release in releases for finding in layouts.check(release.version, release.promises("layouts"), present, build.source)]
 
 
-def check_scene(build: Build, releases: list[Release], scene: Script) -> list[Finding]:
+def check_scene(build: Build, release: Interfaces, scene: Script) -> list[Finding]:
     outcome = play(build, scene)
-    findings: list[Finding] = []
-    for release in releases:
-        findings += broken(release.version, release.promises(f"scene-{scene.__name__}"), outcome.facts, KEEP, shapes.keeps)
     if outcome.failure:
-        versions = sorted({finding.release for finding in findings})
-        return [stopped(version, f"the script {scene.__name__}", outcome.failure) for version in versions]
+        return [stopped(release.version, f"the script {scene.__name__}", outcome.failure)]
+    findings = list(broken(release.version, release.promises(snapshot_of(scene)), outcome.facts, KEEP, shapes.keeps))
     # An object that is gone stands for its keys.
-    gone = [(finding.release, finding.name) for finding in findings]
-    return [
-        finding for finding in findings
-        if not any(finding.release == release and finding.name.startswith((f"{name}.", f"{name}[")) for release, name in gone)]
+    gone = tuple(finding.name + separator for finding in findings for separator in ".[")
+    return [finding for finding in findings if not finding.name.startswith(gone)]
 
 
 def check_fixture(build: Build, release: Release, fixture: Path, observe: Callable[..., None] = stored.observe) -> list[Finding]:
@@ -82,34 +72,37 @@ def check_fixture(build: Build, release: Release, fixture: Path, observe: Callab
 
 
 def stopped(version: str, part: str, reason: str) -> Finding:
-    return Finding(version, "check", part, f"did not reach its end: {reason}", "It worked with the release: find the change that stops it.")
+    return Finding(version, CHECK, part, f"did not reach its end: {reason}", "It worked with the release: find the change that stops it.")
 
 
 def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
     """Each with the name of its part."""
-    yield "behaviour", partial(promises.check, build, releases)
+    last = Interfaces(releases[-1].version, releases[-1].root)
+    yield "behaviour", partial(promises.check, build, last)
     for scene in SCENES:
-        yield scene.__name__, partial(check_scene, build, releases, scene)
-    yield "swift", partial(check_swift, build, releases)
+        yield scene.__name__, partial(check_scene, build, last, scene)
+    yield "swift", partial(check_swift, build, last)
+    yield "configuration", partial(check_configuration, build, last)
     for release in releases:
-        yield "configuration", partial(check_configuration, build, release)
         for fixture in stored.present_in(release.fixtures):
             yield "stored", partial(check_fixture, build, release, fixture)
             for seed in killed_starts.SEEDS if fixture.name in killed_starts.FIXTURES else ():
                 yield "killed-starts", partial(check_fixture, build, release, fixture, partial(killed_starts.observe, seed=seed))
-    yield "python", partial(check_python, build.source / python_api.FOLDER, releases)
+    yield "python", partial(check_python, build.source / python_api.FOLDER, last)
     yield "layouts", partial(check_layouts, build, releases)
-    yield "commands", partial(check_commands, build, releases)
-    yield "words", partial(check_words, build, releases)
-    yield "seals", lambda: [finding for release in releases for finding in release.changed_files()]
+    yield "commands", partial(check_commands, build, last)
+    yield "words", partial(check_words, build.source, last)
+    yield "seals", lambda: [finding for sealed in (*releases, last) for finding in sealed.changed_files()]
 
 
-def check(build: Build, releases: list[Release], parts: list[str]) -> list[Finding]:
-    """All parts but the slow ones if none is named."""
+def check(build: Build, releases: list[Release], parts: list[str], intended: list[breaks.Break]) -> list[Finding]:
+    """All parts but the slow ones if none is named. Each part that can have intended breaks is one job."""
+    version = releases[-1].version
+
     def guarded(part: str, job: Job) -> list[Finding]:
         try:
-            return job()
+            return list(breaks.unexplained(version, part, job(), intended))
         except SURPRISES as error:
-            return [stopped(releases[-1].version, part, str(error))]
+            return [stopped(version, part, str(error))]
     chosen = [partial(guarded, part, job) for part, job in jobs(build, releases) if part in parts or not (parts or part in SLOW)]
     return sorted({finding for findings in side_by_side(chosen) for finding in findings})

@@ -1,4 +1,4 @@
-"""Commands and options, as the programs describe them. Hidden ones count."""
+"""Commands and options, as the programs describe them. Hidden ones are described too."""
 import json
 import subprocess
 from collections.abc import Iterator
@@ -6,6 +6,7 @@ from typing import Any
 
 from .build import ENVIRONMENT, Build
 from .facts import Facts
+from .manual import Manual
 
 REQUIRED = "what it requires"
 
@@ -22,6 +23,16 @@ def described(build: Build) -> Iterator[tuple[str, Any]]:
             yield from walk(json.loads(subprocess.check_output([program, "--experimental-dump-help"], env=ENVIRONMENT))["command"], "")
 
 
+def help_texts(build: Build) -> dict[str, str]:
+    """What --help prints for each command that is not hidden."""
+    texts = {}
+    for command, description in described(build):
+        if description["shouldDisplay"]:
+            program, *words = command.split()
+            texts[f"{command} --help"] = subprocess.check_output([build.phi.with_name(program), *words, "--help"], text=True, env=ENVIRONMENT)
+    return texts
+
+
 def observe(build: Build) -> Facts:
     facts: Facts = {}
     for command, description in described(build):
@@ -36,6 +47,12 @@ def observe(build: Build) -> Facts:
                 required.append(names[0] if names else f"argument-{positions}")
         facts[command, REQUIRED] = " ".join(["required:", *sorted(required)])
     return facts
+
+
+def documented(facts: Facts, manual: Manual) -> Facts:
+    return {
+        (command, thing): value for (command, thing), value in facts.items()
+        if manual.has_command(command) and (not thing.startswith("-") or manual.has_option(thing))}
 
 
 def keeps(released: str, present: str) -> bool:

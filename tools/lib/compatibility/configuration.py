@@ -1,16 +1,18 @@
 """Configuration files and variables that a release accepted. `phi detect --check-config` reads them."""
 import re
-import shutil
 from pathlib import Path
 
 from .build import Build
 from .facts import Facts
+from .manual import Manual
 from .stage import Stage
 
 ACCEPTED = "accepted"
 CHECK = "detect --check-config"
-# No setting accepts it, while an unknown variable causes only a warning.
+# No setting accepts it, while an unknown variable is no error.
 NONSENSE = "[{nonsense: [{}]}]"
+# One YAML document for each sample of the manual. The line that begins it has its name.
+SAMPLES = "samples.yaml"
 # Values by keys such as `hold.share`.
 Settings = dict[str, str]
 
@@ -18,8 +20,7 @@ Settings = dict[str, str]
 def stage_for(build: Build) -> Stage:
     """With the keys that the examples name."""
     stage = Stage(build)
-    if build.since("0.2.0"):
-        stage.run("keygen --init keys")
+    stage.run("keygen --init keys")
     return stage
 
 
@@ -44,17 +45,15 @@ def yaml(values: Settings) -> str:
     return "\n".join(lines) + "\n"
 
 
-def collect(build: Build, folder: Path) -> None:
-    """Writes the release's example, the samples of its reference, and `keys.yaml` with every key that it prints or lists."""
+def collect(build: Build, manual: Manual, folder: Path) -> None:
+    """Writes the YAML of the manual that the release accepts, and `keys.yaml` with every key that it prints or lists."""
     folder.mkdir()
-    shutil.copy(build.source / "examples/phi.yaml", folder / "example.yaml")
-    page = build.page("configuration.md")
+    page = manual.pages["docs/reference/configuration.md"]
     with stage_for(build) as stage:
         def accepts(text: str) -> bool:
             (stage.folder / "try.yaml").write_text(text)
             return stage.attempt(f"{CHECK} --config try.yaml").returncode == 0
-        for number, sample in enumerate(filter(accepts, re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)), 1):
-            (folder / f"sample-{number}.yaml").write_text(sample)
+        (folder / SAMPLES).write_text("".join(f"--- # {name}\n{text}" for name, text in manual.yaml().items() if accepts(text)))
         keys = settings(stage.run(f"{CHECK} --record recordings"))
         listed = dict(re.findall(r"^\| `([\w.]+)` \|.*?\| `([^`]+)` \|", page, re.MULTILINE))
         for key, value in [*listed.items(), *((f"groups.any.{key}", value) for key, value in keys.items())]:
@@ -65,12 +64,10 @@ def collect(build: Build, folder: Path) -> None:
     (folder / "keys.yaml").write_text(yaml(keys))
 
 
-#: Settings that a release accepted together, although none of its sealed files has both.
-COMBINATIONS = {"cluster and notify": ("0.3.0", "cluster: {name: shop, etcd: 'http://127.0.0.1:2379'}\nnotify: [{exec: cat}]\n")}
-
-
-def combinations(version: str) -> Facts:
-    return {("combination", name): ACCEPTED for name, (release, _) in COMBINATIONS.items() if release == version}
+def files(folder: Path) -> dict[str, str]:
+    """The text of each configuration, by its name."""
+    _, *parts = re.split(r"^--- # (.*)\n", (folder / SAMPLES).read_text(), flags=re.MULTILINE)
+    return dict(zip(parts[::2], parts[1::2], strict=True)) | {"keys.yaml": (folder / "keys.yaml").read_text()}
 
 
 def observe(build: Build, folder: Path) -> Facts:
@@ -81,16 +78,9 @@ def observe(build: Build, folder: Path) -> Facts:
             done = stage.attempt(CHECK, **variables)
             errors = [line for line in done.stderr.splitlines() if "warning" not in line.lower()]
             return f"refused: {'; '.join(errors)}" if done.returncode else ACCEPTED
-        for file in sorted(folder.glob("*.yaml")):
-            shutil.copy(file, stage.folder)
-            plain = facts["configuration", file.name] = outcome(PHI_CONFIG=file.name)
-            # A file that is excepted for its open ports must be accepted in all else.
-            insecure = plain if plain == ACCEPTED else outcome(PHI_CONFIG=file.name, PHI_INSECURE="true")
-            facts["configuration", f"{file.name} with PHI_INSECURE"] = insecure
-
-        for name, (_, text) in COMBINATIONS.items():
-            (stage.folder / "combination.yaml").write_text(text)
-            facts["combination", name] = outcome(PHI_CONFIG="combination.yaml")
+        for name, text in files(folder).items():
+            (stage.folder / "try.yaml").write_text(text)
+            facts["configuration", name] = outcome(PHI_CONFIG="try.yaml")
 
         values = settings((folder / "keys.yaml").read_text())
         variables = {}

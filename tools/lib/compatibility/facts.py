@@ -7,6 +7,8 @@ from pathlib import Path
 Facts = dict[tuple[str, str], str]
 # Whether the present value, the second, keeps the promise of the released one.
 Rule = Callable[[str, str], bool]
+# The section of the findings about a check that could not be made.
+CHECK = "check"
 
 
 @dataclass(frozen=True, order=True)

@@ -19,19 +19,24 @@ from .build import ROOT, Build
 from .peers import FAILURE, INTERVAL, LONG, Node, StagedDetector, teach
 from .receivers import Receivers
 from .scenes import invitations
-from .scenes.of_many import Etcd, busy_cluster
+from .scenes.of_fleets import configured
+from .scenes.of_many import Etcd, busy_cluster, joined
+from .scenes.of_senders import behind_relay
 from .scenes.of_sharing import share
 from .stage import Process, Stage
 from .upgrades import (
     stored_access,
     stored_alerts,
+    stored_causes,
     stored_claims,
     stored_cluster,
     stored_groups,
     stored_jobs,
+    stored_names,
     stored_nodes,
     stored_reminders,
     stored_senders,
+    stored_waits,
 )
 from .web import ping
 
@@ -72,14 +77,12 @@ def unpack_state(source: Path, stage: Stage) -> None:
 
 def preset_scope(stage: Stage) -> None:
     """Keeps the name of the host out of a fixture: a detector that finds no scope of alerts makes one from that name."""
-    if stage.build.since("0.4.0"):
-        (stage.folder / "state").mkdir(0o700)
-        (stage.folder / "state/scope").write_text("mon-1-3fa94c07d2\n")
+    (stage.folder / "state").mkdir(0o700)
+    (stage.folder / "state/scope").write_text("mon-1-3fa94c07d2\n")
 
 
 def service(stage: Stage, options: str) -> StagedDetector:
-    hold, damping = ("min_excess: 3, max_duration: 4s", "quiet_period: 3s") if stage.build.since("0.2.0") else ("least: 3, longest: 4s", "calm: 3s")
-    (stage.folder / "phi.yaml").write_text(f"hold: {{share: 0.5, {hold}}}\ndamping: {{flaps: 2, within: 10m, {damping}}}\n")
+    (stage.folder / "phi.yaml").write_text("hold: {share: 0.5, min_excess: 3, max_duration: 4s}\ndamping: {flaps: 2, within: 10m, quiet_period: 3s}\n")
     return StagedDetector(stage, f"detect --config phi.yaml {LEVELS} {options}")
 
 
@@ -117,8 +120,7 @@ def state(stage: Stage, target: Path) -> None:
     detector.ask("tune", level="suspect", policy="phi=5", group="edge")
     detector.ask("tune", level="suspect", policy="price=2000", node="lab/dead")
     detector.ask("pause", node="lab/resting", seconds=YEAR, reason="new disk")
-    if stage.build.since("0.2.0"):
-        detector.ask("pause", group="edge", seconds=YEAR, reason="new rack", until_heard=True)
+    detector.ask("pause", group="edge", seconds=YEAR, reason="new rack", until_heard=True)
     detector.ask("forget", node="lab/unwanted")
     detector.logged(node="unwanted", to="forgotten", level="evict")
     if target.name == "backup":
@@ -154,8 +156,7 @@ def recording(stage: Stage, target: Path) -> None:
     lone.send_signal(signal.SIGCONT)
     time.sleep(5)
     detector.ask("forget", node="lab/lone")
-    if stage.build.since("0.2.0"):
-        detector.program.send_signal(signal.SIGHUP)  # records the rules
+    detector.program.send_signal(signal.SIGHUP)  # records the rules
     time.sleep(2)
     detector.program.stop()
     pack(stage.folder / "recording", target)
@@ -208,8 +209,7 @@ def etcd(stage: Stage, target: Path) -> None:
     """What a cluster leaves in etcd when its detectors are gone."""
     server = Etcd(stage)
     detector = busy_cluster(stage, server)
-    if stage.build.since("0.4.0"):
-        cause_notices(detector, server)
+    cause_notices(detector, server)
     detector.kill()
     (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
     pack(stage.folder / "values", target)
@@ -345,8 +345,84 @@ def targets(stage: Stage, target: Path) -> None:
 
 
 def claims(stage: Stage, target: Path) -> None:
-    stored_claims.run_claim(stage)
+    stored_claims.run_claim(stage, stored_claims.OPTIONS[target.name])
     pack(stage.folder / "values", target / "values")
+
+
+def pack_values(stage: Stage, server: Etcd, target: Path) -> None:
+    """The keys in etcd that outlast their detectors."""
+    (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
+    pack(stage.folder / "values", target / "values")
+
+
+def pack_first_event(detector: StagedDetector, target: Path) -> None:
+    """Its time tells the age of a fixture."""
+    file = detector.stage.folder / "events"
+    file.write_text(json.dumps(detector.ask("events", limit=1)["events"][0]) + "\n")
+    pack(file, target / "events")
+
+
+def url_names(stage: Stage, target: Path) -> None:
+    """The backup of the same detector becomes the fixture `url-names-backup`."""
+    preset_scope(stage)
+    detector = configured(stage, stored_names.first_list(stage), "--state state")
+    stored_names.wait_for_names(detector)
+    stage.run(f"backup backup {detector.asking}")
+    detector.program.stop()
+    pack(stage.folder / "state", target)
+    pack(stage.folder / "backup", target.with_name("url-names-backup"))
+
+
+def shared_names(stage: Stage, target: Path) -> None:
+    server = Etcd(stage)
+    detector = joined(configured(stage, stored_names.first_list(stage), server.as_member))
+    stored_names.wait_for_names(detector)
+    until("the names in etcd", lambda: "/phi/shop/target-names" in server.values())
+    detector.kill()
+    pack_values(stage, server, target)
+
+
+def waits(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    detector = configured(stage, stored_waits.SETTINGS, "--state state")
+    stored_waits.cause_waits(detector, pause_seconds=YEAR)
+    pack_first_event(detector, target)
+    detector.program.stop()
+    pack(stage.folder / "state", target / "state")
+
+
+def shared_waits(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    server = Etcd(stage)
+    detector = joined(configured(stage, stored_waits.SETTINGS, f"--state state {server.as_member}"))
+    stored_waits.cause_waits(detector, pause_seconds=YEAR)
+    pack_first_event(detector, target)
+    detector.program.stop()
+    pack_values(stage, server, target)
+
+
+def heard_again(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_waits.run_heard_again(stage)
+    for name in ("state", "recording"):
+        pack(stage.folder / name, target / name)
+
+
+def proxy(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_causes.run_proxy(stage)
+    for name in ("state", "requests"):
+        pack(stage.folder / name, target / name)
+
+
+def shared_relay(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    server = Etcd(stage)
+    detector = joined(behind_relay(stage, {}, f"--state state {server.as_member}"))
+    stored_causes.silence_relay(detector, server)
+    time.sleep(6)  # the incident reaches etcd in the background
+    detector.kill()
+    pack_values(stage, server, target)
 
 
 def members(stage: Stage, target: Path) -> None:
@@ -384,23 +460,25 @@ def write_trace(stage: Stage, name: str, heartbeats: int) -> None:
     (stage.folder / name).write_text("node,seq,sent_ns,arrival_ns\n" + "".join(rows))
 
 
-# By name, with the first release that has them.
-MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
-    "stopped": ("0.1.0", state), "killed": ("0.1.0", state), "recording": ("0.1.0", recording), "baselines": ("0.1.0", baselines),
-    "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
-    "golden": ("0.2.0", golden), "alerts": ("0.3.0", alerts), "watcher-alerts": ("0.3.0", alerts), "members": ("0.3.0", members),
-    "backup": ("0.4.0", state), "alerts-backup": ("0.4.0", alerts), "jobs": ("0.4.0", jobs),
-    "invitations": ("0.5.0", invited), "shared-records": ("0.5.0", shared_records),
-    "groups": ("0.6.0", groups), "access": ("0.6.0", access), "shared-pings": ("0.6.0", shared_pings),
-    "nodes": ("0.7.0", nodes), "reminders": ("0.7.0", reminders),
-    "working-relay": ("0.8.0", working_relay), "silent-relay": ("0.8.0", silent_relay), "targets": ("0.8.0", targets), "claims": ("0.8.0", claims),
+MAKERS: dict[str, Callable[[Stage, Path], None]] = {
+    "stopped": state, "killed": state, "recording": recording, "baselines": baselines,
+    "profile": profile, "security": keys, "cursor": cursor, "etcd": etcd,
+    "golden": golden, "alerts": alerts, "watcher-alerts": alerts, "members": members,
+    "backup": state, "alerts-backup": alerts, "jobs": jobs,
+    "invitations": invited, "shared-records": shared_records,
+    "groups": groups, "access": access, "shared-pings": shared_pings,
+    "nodes": nodes, "reminders": reminders,
+    "working-relay": working_relay, "silent-relay": silent_relay, "targets": targets, "claims": claims,
+    "named-claims": claims, "heard-again": heard_again, "proxy": proxy,
+    "url-names": url_names, "shared-names": shared_names,
+    "waits": waits, "shared-waits": shared_waits, "shared-relay": shared_relay,
 }
 
 
 def make(build: Build, folder: Path) -> None:
     """Files that exist stay as they are: tests pin them."""
-    for name, (since, maker) in MAKERS.items():
-        if build.since(since) and not (folder / name).exists() and not (folder / f"{name}.gz").exists():
+    for name, maker in MAKERS.items():
+        if not (folder / name).exists() and not (folder / f"{name}.gz").exists():
             with Stage(build) as stage:
                 try:
                     maker(stage, folder / name)

@@ -11,6 +11,8 @@ import threading
 
 OPTION, KEY, METRIC, ROUTE = "retention", "mistake_rate_per_second", "phi_holds", "/api/v1/policies"
 VARIABLE = "PHI_ROLES"
+# It lacks these too, which the manual does not show.
+HIDDEN_COMMAND, UNDOCUMENTED_KEY = "guard-job", "undefined_deadlines"
 
 
 def proxy(address: str) -> str:
@@ -56,7 +58,7 @@ def main(command: list[str]) -> int:
     if "--http=127.0.0.1:*" in command:
         return detect(command)
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
-    print(done.stdout.replace(f'"{OPTION}"', '"removed"').replace(f'"{KEY}"', '"removed"'), end="")
+    print(re.sub(f'"({OPTION}|{KEY}|{HIDDEN_COMMAND}|{UNDOCUMENTED_KEY})"', '"removed"', done.stdout), end="")
     return done.returncode
 
 

@@ -25,18 +25,14 @@ from .stage import Stage
 
 Result = TypeVar("Result")
 Script = Callable[[Stage], None]
-# With the first release that can run them. The slowest come first.
-SCENES: dict[Script, str] = {
-    of_operators.access: "0.6.0",
-    of_operators.suggestions: "0.5.0", of_operators.invitations: "0.5.0", of_operators.filters: "0.5.0", of_sharing.sharing: "0.5.0",
-    of_files.comparisons: "0.1.0", of_detector.holds: "0.1.0", of_detector.requests: "0.1.0", of_many.cluster: "0.2.0",
-    of_detector.web: "0.2.0", of_detector.events: "0.1.0", of_files.analyses: "0.1.0", of_many.quorum: "0.2.0",
-    of_many.gossip: "0.2.0", of_files.variables: "0.1.0", of_files.synthetic: "0.1.0",
-    of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0", of_jobs.jobs: "0.4.0", of_operators.statuses: "0.5.0",
-    of_jobs.runs: "0.6.0", of_fleets.groups: "0.6.0", of_fleets.members: "0.6.0", of_fleets.selections: "0.6.0",
-    of_incidents.reminders: "0.7.0", of_senders.senders: "0.8.0",
-}
-# The parts that need an optimised program, or take minutes. They run only if they are named.
+# The slowest come first.
+SCENES: tuple[Script, ...] = (
+    of_files.synthetic, of_operators.access, of_operators.suggestions, of_operators.invitations, of_operators.filters, of_sharing.sharing,
+    of_files.comparisons, of_detector.holds, of_detector.requests, of_many.cluster, of_detector.web, of_detector.events, of_files.analyses,
+    of_many.quorum, of_many.gossip, of_files.variables, of_incidents.incidents, of_incidents.messages, of_jobs.jobs, of_operators.statuses,
+    of_jobs.runs, of_fleets.groups, of_fleets.members, of_fleets.selections, of_incidents.reminders, of_senders.senders,
+)
+# The parts that take minutes. They run only if they are named.
 SLOW = (of_files.synthetic.__name__, "killed-starts")
 # What ends a script if a program answers in another way than it expects.
 SURPRISES = (Failure, LookupError, TypeError, ValueError, OSError, zmq.ZMQError, http.client.HTTPException)
@@ -47,6 +43,11 @@ class Outcome:
     facts: Facts
     # Why the script did not reach its end.
     failure: str = ""
+
+
+def snapshot_of(scene: Script) -> str:
+    """The name of its snapshot, such as `scenes/of_files/analyses`."""
+    return f"scenes/{scene.__module__.rpartition('.')[2]}/{scene.__name__}"
 
 
 def play(build: Build, script: Script) -> Outcome:

@@ -1,4 +1,4 @@
-"""Plants one break of each kind without building Phi, and expects the check to name it."""
+"""Plants one break of each kind without building Phi, and expects the check to name it. What no manual shows may be removed."""
 import gzip
 import shutil
 import sqlite3
@@ -12,19 +12,21 @@ from pathlib import Path
 
 from . import (
     checking,
+    commands,
     fixtures,
     layouts,
     planted_phi,
     python_api,
     swift_api,
+    words,
 )
 from .behaviour import planted_phi as misbehaving_phi
 from .behaviour import promises
 from .build import Build
 from .facts import Finding
-from .release import EXCEPTIONS, Release
+from .release import Interfaces, Release
 from .scenes import of_detector, of_files
-from .scripts import side_by_side
+from .scripts import play, side_by_side
 
 LIBRARY = """
 public enum Verdict: Sendable { case trusted, suspected }
@@ -38,6 +40,7 @@ public struct Watch: Sendable {
 LIBRARY_BREAKS = {
     "public mutating func forget": "mutating func forget", "case trusted,": "case left, trusted,", "every: Double = 1": "every: Double",
     "public var level": "public let level", "-> Double {": "-> Double? {", "Watch: Sendable": "Watch"}
+CODE = "state-store-lost"
 # For each planted break, what a finding must name.
 Planted = tuple[dict[str, str], list[Finding]]
 
@@ -53,22 +56,25 @@ def copied(release: Release, folder: Path) -> Release:
     copy = Release(release.version, folder)
     shutil.copytree(release.folder, copy.folder)
     shutil.copytree(release.fixtures, copy.fixtures)
-    (folder / EXCEPTIONS).touch()
     return copy
 
 
+def interfaces(release: Release) -> Interfaces:
+    return Interfaces(release.version, release.root)
+
+
 def option(build: Build, release: Release, folder: Path) -> Planted:
-    return {"a removed option": f"phi detect: --{planted_phi.OPTION}"}, checking.check_commands(wrapped(build, folder), [release])
+    return {"a removed documented option": f"phi detect: --{planted_phi.OPTION}"}, checking.check_commands(wrapped(build, folder), interfaces(release))
 
 
 def key(build: Build, release: Release, folder: Path) -> Planted:
-    findings = checking.check_scene(wrapped(build, folder), [release], of_files.analyses)
+    findings = checking.check_scene(wrapped(build, folder), interfaces(release), of_files.analyses)
     return {"a removed JSON key": f"phi replay --json: .{planted_phi.KEY}"}, findings
 
 
 def web(build: Build, release: Release, folder: Path) -> Planted:
     names = {"a removed metric": f"metrics: {planted_phi.METRIC}", "a removed route": f"routes: GET {planted_phi.ROUTE}"}
-    return names, checking.check_scene(wrapped(build, folder), [release], of_detector.web)
+    return names, checking.check_scene(wrapped(build, folder), interfaces(release), of_detector.web)
 
 
 def library(build: Build, release: Release, folder: Path) -> Planted:
@@ -88,7 +94,7 @@ def library(build: Build, release: Release, folder: Path) -> Planted:
         "a removed public method": "Watch.forget(_:)", "a new case of a public enum": "Verdict has no other case",
         "a removed default": "Watch.init(every:) with defaults", "a property that became constant": "Watch.level can be set",
         "a result that became optional": "Watch.phi(of:)", "a removed conformance": "Watch is Sendable"}
-    return {name: f"import Sample: {thing}" for name, thing in names.items()}, list(swift_api.check(modules, {release.version: program}))
+    return {name: f"import Sample: {thing}" for name, thing in names.items()}, list(swift_api.check(modules, release.version, program))
 
 
 def python(build: Build, release: Release, folder: Path) -> Planted:
@@ -96,7 +102,15 @@ def python(build: Build, release: Release, folder: Path) -> Planted:
     client = folder / python_api.PACKAGE / "_client.py"
     client.write_text(client.read_text().replace("def incidents(", "def _incidents(").replace("def explain(self, node", "def explain(self, name"))
     names = {"a removed method in Python": "Client.incidents", "a renamed parameter in Python": "Client.explain(node) by name"}
-    return names, checking.check_python(folder, [release])
+    return names, checking.check_python(folder, interfaces(release))
+
+
+def word(build: Build, release: Release, folder: Path) -> Planted:
+    """The notice of a detector that has lost its state store gets another code."""
+    (folder / "Sources").mkdir()
+    text = "\n".join(file.read_text() for file in (build.source / "Sources").rglob("*.swift"))
+    (folder / "Sources/All.swift").write_text(text.replace(f'"{CODE}"', '"renamed"'))
+    return {"a renamed code": f"{words.SECTION}: {CODE}"}, checking.check_words(folder, interfaces(release))
 
 
 def flipped(data: bytes) -> bytes:
@@ -140,13 +154,13 @@ def unread(build: Build, release: Release, folder: Path) -> Planted:
 
 
 def variable(build: Build, release: Release, folder: Path) -> Planted:
-    findings = checking.check_scene(wrapped(build, folder), [release], of_files.variables)
+    findings = checking.check_scene(wrapped(build, folder), interfaces(release), of_files.variables)
     return {"a removed variable": f"variables of phi relay: {planted_phi.VARIABLE}"}, findings
 
 
 def behaviour(build: Build, release: Release, folder: Path) -> Planted:
     scenes = [scene for scene in promises.SCENES if scene.name in ("timeouts", "one-node", "twins")]
-    findings = promises.check(wrapped(build, folder, misbehaving_phi.__file__), [release], scenes, attempts=1)
+    findings = promises.check(wrapped(build, folder, misbehaving_phi.__file__), interfaces(release), scenes, attempts=1)
     names = {
         "a later suspicion": "timeouts, silence after 1000 heartbeats: timeout of the level suspect",
         "another event for a kill": "one-node, kill: cause",
@@ -154,12 +168,30 @@ def behaviour(build: Build, release: Release, folder: Path) -> Planted:
     return names, findings
 
 
+def undocumented(build: Build, release: Release) -> int:
+    """The converse: the planted program also lacks names that the manual does not show. Returns the number of wrong outcomes."""
+    with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
+        planted = wrapped(build, Path(folder))
+        before, after = (commands.observe(each) | play(each, of_files.analyses).facts for each in (build, planted))
+        findings = checking.check_commands(planted, interfaces(release)) + checking.check_scene(planted, interfaces(release), of_files.analyses)
+    wrong = 0
+    for name in (planted_phi.HIDDEN_COMMAND, planted_phi.UNDOCUMENTED_KEY):
+        is_removed = any(name in " ".join(key) for key in before.keys() - after.keys())
+        reported = [str(finding) for finding in findings if name in finding.name]
+        if is_removed and not reported:
+            print(f"accepted the removal of the undocumented name {name}")
+        else:
+            print(f"NOT ACCEPTED: {reported}" if is_removed else f"NOT PLANTED: the program has no {name}")
+            wrong += 1
+    return wrong
+
+
 def run(build: Build, release: Release) -> int:
     def plant(planter: Callable[[Build, Release, Path], Planted]) -> Planted:
         with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
             return planter(build, release, Path(folder))
-    missed = 0
-    planters = (behaviour, web, library, python, key, option, variable, state, recording, golden, unread)
+    missed = undocumented(build, release)
+    planters = (behaviour, web, library, python, key, option, variable, word, state, recording, golden, unread)
     for names, findings in side_by_side(partial(plant, planter) for planter in planters):
         for planted, name in names.items():
             finding = next((finding for finding in findings if finding.name.endswith(name)), None)

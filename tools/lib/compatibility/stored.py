@@ -15,25 +15,30 @@ from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
 from .peers import Node, StagedDetector, teach
 from .receivers import Receivers
 from .scenes import invitations
-from .scenes.of_many import Etcd, member
+from .scenes.of_fleets import configured
+from .scenes.of_many import Etcd, joined, member
+from .scenes.of_senders import behind_relay
 from .scenes.of_sharing import alerting_member
 from .stage import Stage
 from .upgrades import (
     stored_access,
     stored_alerts,
+    stored_causes,
     stored_claims,
     stored_cluster,
     stored_groups,
     stored_jobs,
+    stored_names,
     stored_nodes,
     stored_reminders,
     stored_senders,
+    stored_waits,
 )
+from .upgrades.stored_waits import PAUSE, STALL
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
 NOTICE_FIELDS = ("kind", "group", "node", "labels", "reason", "at")
-PAUSE = "pause of "
 
 
 def digest(rows: Iterable[object]) -> str:
@@ -42,8 +47,9 @@ def digest(rows: Iterable[object]) -> str:
 
 
 def published(folder: Path) -> list[Any]:
-    """The events of the service that wrote a state folder."""
-    return [json.loads(line) for line in unpacked(folder.with_suffix(".events")).splitlines()]
+    """The events of the service that wrote a fixture. They are in its folder, or beside it."""
+    file = folder / "events" if (folder / "events.gz").exists() else folder.with_suffix(".events")
+    return [json.loads(line) for line in unpacked(file).splitlines()]
 
 
 def written_at(folder: Path) -> float:
@@ -54,11 +60,17 @@ def has_pauses(fixture: Path) -> bool:
     return time.time() < written_at(fixture) + YEAR - 86_400
 
 
+def has_stalls(fixture: Path) -> bool:
+    return 0 <= time.time() - written_at(fixture) < 29 * 86_400
+
+
 def still_due(promised: Facts, fixtures: Path) -> Facts:
-    """A pause lasts a year at most. After that, only tests with a set clock can show it."""
-    return {
-        (section, thing): value for (section, thing), value in promised.items()
-        if not thing.startswith(PAUSE) or has_pauses(fixtures / section)}
+    """A pause lasts a year at most, and a stall counts for 30 days. After that, only tests with a set clock can show them."""
+    def is_due(section: str, thing: str) -> bool:
+        if thing.startswith(PAUSE):
+            return has_pauses(fixtures / section)
+        return not thing.startswith(STALL) or has_stalls(fixtures / section)
+    return {key: value for key, value in promised.items() if is_due(*key)}
 
 
 def with_labels_of_events(promised: Facts, fixtures: Path) -> Facts:
@@ -93,7 +105,7 @@ def prepare_state(stage: Stage, folder: Path) -> str:
     if folder.name == "killed":
         # A new log then begins, as after a reboot. So the results are the same on the machine that wrote the files.
         (stage.folder / "state/complete").unlink()
-    (stage.folder / "phi.yaml").write_text("retention: 100000d\n" + "limits: {history: 100000d}\n" * stage.build.since("0.2.0"))
+    (stage.folder / "phi.yaml").write_text("retention: 100000d\nlimits: {history: 100000d}\n")
     return f"detect --config phi.yaml {LEVELS} --state state"
 
 
@@ -116,12 +128,11 @@ def find_state(detector: StagedDetector, folder: Path) -> dict[str, object]:
             found[PAUSE + name] = f"{days} days: {pause['reason']}"
     for override in detector.ask("tune")["overrides"]:
         found[f"policy of {override['level']} from {override['origin']}"] = override["policy"]
-    if detector.stage.build.since("0.2.0"):
-        past = list(history(detector))
-        found["history"] = digest(old for old in events if any(contains(new, old) for new in past))
-        teach(detector, 0, Node("edge/newcomer", detector))
-        if pause := detector.ask("explain", node="edge/newcomer").get("pause"):
-            found[PAUSE + "a new node"] = pause["reason"]
+    past = list(history(detector))
+    found["history"] = digest(old for old in events if any(contains(new, old) for new in past))
+    teach(detector, 0, Node("edge/newcomer", detector))
+    if pause := detector.ask("explain", node="edge/newcomer").get("pause"):
+        found[PAUSE + "a new node"] = pause["reason"]
     if folder.name == "stopped":
         log = detector.ask("events", limit=len(events))
         # Later versions may add keys to old events.
@@ -372,7 +383,51 @@ def targets(stage: Stage, folder: Path) -> dict[str, object]:
 
 
 def claims(stage: Stage, folder: Path) -> dict[str, object]:
-    return stored_claims.find_claim(stage, json.loads(unpacked(folder / "values")))
+    return stored_claims.find_claim(stage, json.loads(unpacked(folder / "values")), stored_claims.OPTIONS[folder.name])
+
+
+def filled_etcd(stage: Stage, folder: Path) -> Etcd:
+    server = Etcd(stage)
+    server.fill(json.loads(unpacked(folder / "values")))
+    return server
+
+
+def continuing(stage: Stage, fixture: Path, settings: dict[str, object]) -> StagedDetector:
+    """A detector with the stored state, or a new detector of a cluster that has only the keys of a fixture `shared-*`."""
+    if fixture.name.startswith("shared-"):
+        return joined(configured(stage, settings, filled_etcd(stage, fixture).as_member))
+    install(stage, fixture / "state" if (fixture / "state").exists() else fixture)
+    return configured(stage, settings, "--state state")
+
+
+def url_names(stage: Stage, fixture: Path) -> dict[str, object]:
+    return stored_names.find_names(continuing(stage, fixture, stored_names.second_list(stage)))
+
+
+def waits(stage: Stage, fixture: Path) -> dict[str, object]:
+    detector = continuing(stage, fixture, stored_waits.SETTINGS)
+    found: dict[str, object] = {}
+    if has_pauses(fixture):
+        found |= stored_waits.find_pauses(detector)
+    if has_stalls(fixture):
+        found |= stored_waits.find_stall(detector)
+    return found
+
+
+def heard_again(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    unpack(folder / "recording", stage.folder / "recording")
+    return stored_waits.find_heard_again(stage)
+
+
+def proxy(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    return stored_causes.find_proxy(stage, json.loads(unpacked(folder / "requests")))
+
+
+def shared_relay(stage: Stage, folder: Path) -> dict[str, object]:
+    server = filled_etcd(stage, folder)
+    return stored_causes.find_silenced_relay(joined(behind_relay(stage, {}, server.as_member)), server)
 
 
 def members(stage: Stage, folder: Path) -> dict[str, object]:
@@ -393,6 +448,8 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "shared-pings": shared_pings, "waiting-pings": waiting_pings, "cluster-backup": cluster_backup,
     "nodes": nodes_without_events, "reminders": reminders,
     "working-relay": working_relay, "silent-relay": silent_relay, "targets": targets, "claims": claims,
+    "named-claims": claims, "heard-again": heard_again, "proxy": proxy, "shared-relay": shared_relay,
+    "url-names": url_names, "url-names-backup": url_names, "shared-names": url_names, "waits": waits, "shared-waits": waits,
 }
 
 

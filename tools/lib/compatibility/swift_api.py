@@ -1,4 +1,4 @@
-"""The public Swift API: a program that uses all of it must compile against the modules of the build.
+"""The public Swift API: a program that uses it must compile against the modules of the build.
 
 Each section of its facts is a file, named by its imports. The compiler is outside the package, as that of a user is.
 """
@@ -109,12 +109,10 @@ def promised(modules: Modules) -> tuple[Facts, list[str]]:
     return program, sorted(public - {thing.split()[0].rstrip("'") for thing in used})
 
 
-def check(modules: Modules, programs: dict[str, Facts]) -> Iterator[Finding]:
-    """The programs of all releases, by version."""
-    for release, program in programs.items():
-        # A module that is no product any more can still be imported here, but not by another package.
-        for section in {section for section, _ in program}:
-            for name in set(imports(section)).difference(modules.products, FOREIGN):
-                yield Finding(release, section, name, "is no library product", "Keep it in the products of Package.swift.")
-        for (section, thing), message in errors(modules, program).items() if program else ():
-            yield Finding(release, section, thing, f"does not compile: {message}", ADVICE)
+def check(modules: Modules, release: str, program: Facts) -> Iterator[Finding]:
+    # A module that is no product any more can still be imported here, but not by another package.
+    for section in {section for section, _ in program}:
+        for name in set(imports(section)).difference(modules.products, FOREIGN):
+            yield Finding(release, section, name, "is no library product", "Keep it in the products of Package.swift.")
+    for (section, thing), message in errors(modules, program).items():
+        yield Finding(release, section, thing, f"does not compile: {message}", ADVICE)

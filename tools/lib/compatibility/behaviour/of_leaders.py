@@ -21,7 +21,7 @@ REPORTED = "does not run, and a receiver is told"
 MAX_DELAY = 75
 # Seconds for which a job must stay stopped to count as stopped. A slow machine can only hide a job that should not run.
 OBSERVATION = 10
-# Seconds. From 0.8.0 on, the lead moves on when the leader has had no `phi lead` for 15 s.
+# Seconds. The lead moves on when the leader has had no `phi lead` for 15 s.
 ABSENCE = 25
 
 
@@ -59,7 +59,7 @@ class Cluster:
         self.etcd = Etcd(stage)
         self.receivers = Receivers(stage)
         self.jobs: list[Job] = []
-        settings = {"notify": [self.receivers.item("webhook")]} if stage.build.since("0.5.0") else {}
+        settings = {"notify": [self.receivers.item("webhook")]}
         (stage.folder / "phi.yaml").write_text(json.dumps(settings))
         detector = member(stage, self.etcd, "--config phi.yaml")
         self.first = Node(f"{GROUP}/first", detector)

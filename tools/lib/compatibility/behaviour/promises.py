@@ -7,8 +7,8 @@ from functools import partial
 from harness import Failure
 
 from ..build import Build
-from ..facts import Facts, Finding, Rule, broken
-from ..release import Release
+from ..facts import CHECK, Facts, Finding, Rule, broken
+from ..release import Interfaces
 from ..scripts import Outcome, Script, play
 from . import of_leaders, of_subscribers
 from .of_leaders import REPORTED, RUNS, STOPPED
@@ -52,8 +52,6 @@ IN_VIRTUAL_TIME = partial(is_not_later, tolerance=0.5)
 @dataclass(frozen=True)
 class Scene:
     script: Script
-    # The first release that can run it.
-    since: str
     keeps: Rule = str.__eq__
 
     @property
@@ -65,22 +63,22 @@ class Scene:
         return f"behaviour/{self.name}"
 
     def play(self, build: Build) -> Outcome:
-        """Each section begins with the name of the scene, so that findings and exceptions name it."""
+        """Each section begins with the name of the scene, so that findings and intended breaks name it."""
         outcome = play(build, self.script)
         facts = {(f"{self.name}, {section}", thing): value for (section, thing), value in outcome.facts.items()}
         return Outcome(facts, outcome.failure)
 
 
 SCENES = (
-    Scene(of_subscribers.timeouts, "0.1.0", IN_VIRTUAL_TIME),
-    Scene(of_subscribers.one_node, "0.2.0", IN_REAL_TIME),
-    Scene(of_subscribers.own_program, "0.2.0", IN_REAL_TIME),
-    Scene(of_subscribers.beat_lines, "0.2.0", IN_REAL_TIME),
-    Scene(of_leaders.failover, "0.3.0"),
-    Scene(of_leaders.absence, "0.2.0", still_runs),
-    Scene(of_leaders.two_commands, "0.2.0", runs_or_is_reported),
-    Scene(of_leaders.twins, "0.8.0"),
-    Scene(of_leaders.named_jobs, "0.9.0"),
+    Scene(of_subscribers.timeouts, IN_VIRTUAL_TIME),
+    Scene(of_subscribers.one_node, IN_REAL_TIME),
+    Scene(of_subscribers.own_program, IN_REAL_TIME),
+    Scene(of_subscribers.beat_lines, IN_REAL_TIME),
+    Scene(of_leaders.failover),
+    Scene(of_leaders.absence, still_runs),
+    Scene(of_leaders.two_commands, runs_or_is_reported),
+    Scene(of_leaders.twins),
+    Scene(of_leaders.named_jobs),
 )
 
 
@@ -102,12 +100,11 @@ def agreed(scene: Scene, runs: list[Facts]) -> Facts:
     return promised
 
 
-def record(build: Build, release: Release) -> dict[str, Facts]:
-    """By the names of their snapshots, the outcomes of the scenes that the release can run and has no snapshot of."""
-    scenes = [scene for scene in SCENES if build.since(scene.since) and not release.snapshot(scene.snapshot).exists()]
-    outcomes = iter(play_together(build, [scene for scene in scenes for _ in range(RECORDED_RUNS)]))
+def record(build: Build) -> dict[str, Facts]:
+    """The outcomes of the scenes, by the names of their snapshots."""
+    outcomes = iter(play_together(build, [scene for scene in SCENES for _ in range(RECORDED_RUNS)]))
     snapshots = {}
-    for scene in scenes:
+    for scene in SCENES:
         runs = [next(outcomes) for _ in range(RECORDED_RUNS)]
         for run in runs:
             if run.failure:
@@ -116,23 +113,18 @@ def record(build: Build, release: Release) -> dict[str, Facts]:
     return snapshots
 
 
-def compare(scene: Scene, outcome: Outcome, releases: list[Release]) -> list[Finding]:
-    findings: list[Finding] = []
-    for release in releases:
-        promised = release.promises(scene.snapshot)
-        if promised and outcome.failure:
-            findings.append(Finding(release.version, "check", f"the scene {scene.name}", f"did not reach its end: {outcome.failure}", ADVICE))
-        else:
-            findings += broken(release.version, promised, outcome.facts, ADVICE, scene.keeps)
-    return findings
+def compare(scene: Scene, outcome: Outcome, release: Interfaces) -> list[Finding]:
+    if outcome.failure:
+        return [Finding(release.version, CHECK, f"the scene {scene.name}", f"did not reach its end: {outcome.failure}", ADVICE)]
+    return list(broken(release.version, release.promises(scene.snapshot), outcome.facts, ADVICE, scene.keeps))
 
 
-def check(build: Build, releases: list[Release], scenes: Iterable[Scene] = SCENES, attempts: int = 2) -> list[Finding]:
+def check(build: Build, release: Interfaces, scenes: Iterable[Scene] = SCENES, attempts: int = 2) -> list[Finding]:
     """A scene with findings runs again, and its last run counts: a machine that stalls for seconds causes true suspicions of healthy nodes."""
-    unsettled = [scene for scene in scenes if any(release.promises(scene.snapshot) for release in releases)]
+    unsettled = [scene for scene in scenes if release.promises(scene.snapshot)]
     findings: dict[Scene, list[Finding]] = {}
     for _ in range(attempts):
         for scene, outcome in zip(unsettled, play_together(build, unsettled), strict=True):
-            findings[scene] = compare(scene, outcome, releases)
+            findings[scene] = compare(scene, outcome, release)
         unsettled = [scene for scene in unsettled if findings[scene]]
     return [finding for of_scene in findings.values() for finding in of_scene]

@@ -1,7 +1,7 @@
-"""Scripts that make a single detector show its answers and events. The same ones run against every version.
+"""Scripts that make a single detector show its answers and events. The same ones have run against the last release.
 
 A script waits for each state that it describes, and the state then lasts: most nodes have timeouts of an hour.
-What a release adds stands under `since`. Never rename a section or remove a step: the snapshots name them.
+The snapshots name the sections and steps, so rename or remove one only with `tools/compat --add`.
 """
 import signal
 import time
@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import until
 
-from ..build import ENVIRONMENT, Build
+from ..build import ENVIRONMENT
 from ..peers import (
     FAILURE,
     GOODBYE,
@@ -27,9 +27,9 @@ from ..web import see_metrics, see_route, see_stream
 HASTY = "mistakes=1/1h,within=300ms"
 
 
-def levels(build: Build, hasty: str = HASTY) -> str:
+def levels(hasty: str = HASTY) -> str:
     """Options for two levels that are patient, except with the group `hasty`."""
-    patient = "mistakes=1/1d,after=1h,within=2h" if build.since("0.2.0") else "mistakes=1/365d"
+    patient = "mistakes=1/1d,after=1h,within=2h"
     return " ".join(f"--level {level}={patient} --group-level hasty/{level}={hasty}" for level in ("suspect", "evict"))
 
 
@@ -45,8 +45,7 @@ def fall_silent(detector: StagedDetector, node: Node) -> int:
     """The node's last heartbeat arrives twice. Returns the sequence of the suspicion, which says so."""
     node.send()
     node.send(step=0)
-    evidence = {"discarded": dict} if detector.stage.build.since("0.2.0") else {}
-    return int(detector.logged(node=node.name.partition("/")[2], to="suspected", level="evict", **evidence)["sequence"])
+    return int(detector.logged(node=node.name.partition("/")[2], to="suspected", level="evict", discarded=dict)["sequence"])
 
 
 def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[StagedDetector, Feed, int]:
@@ -55,7 +54,7 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Staged
     The number is the sequence of the event that suspects `hasty/down` for good.
     """
     detector = StagedDetector(
-        stage, f"detect {levels(stage.build)} --hold off --state state --record recording --expect lab/missing "
+        stage, f"detect {levels()} --hold off --state state --record recording --expect lab/missing "
         f"--join-within 1s {options}", serves=serves)
     feed = Feed(detector)
     up, resting, gone, down = (Node(name, detector) for name in ("lab/up", "lab/resting", "lab/gone", "hasty/down"))
@@ -71,8 +70,7 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Staged
         node["node"]: node["levels"]["evict"]["state"] for node in detector.ask("nodes")["nodes"] if node["node"] in wanted})
     until("a malformed message", lambda: detector.ask("status")["malformed"])
     detector.logged(node="gone", to="left")
-    if stage.build.since("0.4.0"):
-        until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
+    until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
     return detector, feed, last_suspicion
 
 
@@ -88,15 +86,13 @@ def requests(stage: Stage) -> None:
     detector.see("nodes", "with limit", limit=1)
     detector.see("tune", "of a node", node="hasty/down")
     detector.see("what-if", policy="phi=3", level="suspect", group="lab")
-    if stage.build.since("0.4.0"):
-        # An explanation gives a reason only for a timeout that is well above its minimum.
-        detector.ask("tune", level="suspect", policy=f"{HASTY},after=1ms", node="hasty/down")
+    # An explanation gives a reason only for a timeout that is well above its minimum.
+    detector.ask("tune", level="suspect", policy=f"{HASTY},after=1ms", node="hasty/down")
     for node in ("lab/up", "lab/resting", "lab/gone", "lab/missing", "hasty/down"):
         detector.see("explain", f"of {node}", node=node)
     for node in ("lab/resting", "hasty/down", "lab/up"):
         stage.see_command("explain", f"{node} {detector.asking}")
-    if stage.build.since("0.4.0"):
-        until("the incident of a node with labels", lambda: any(incident["labels"] for incident in detector.ask("incidents")["open"]))
+    until("the incident of a node with labels", lambda: any(incident["labels"] for incident in detector.ask("incidents")["open"]))
     for command in ("status", "tune", "tune --node lab/up", "tune --what-if phi=3 --group lab"):
         stage.see_command(command, detector.asking)
     watch = stage.start(f"watch --json --start beginning {detector.watching}")
@@ -105,29 +101,24 @@ def requests(stage: Stage) -> None:
     hook = stage.start(f"watch --start beginning --group hasty --to suspected --exec 'env; echo {{}}' {detector.watching}")
     until("the variables of a hook", lambda: "\n{}\n" in hook.log())
     see_variables(stage, "phi watch --exec", hook.log())
-    if stage.build.since("0.2.0"):
-        for do in ("overview", "groups", "history"):
-            detector.see(do)
-        detector.see("pause", "of a selection", group="lab", labels=["zone=a"], seconds=60, until_heard=True)
-        stage.see_command("pause --list", detector.asking)
-        detector.see("resume", "of a selection", group="lab", labels=["zone=a"])
-        for command in ("top --once", "history", "pause --group lab --for 1h", "resume --group lab"):
-            stage.see_command(command, detector.asking)
-    if stage.build.since("0.4.0"):
-        stage.see_command("backup", f"phi.backup {detector.asking}")
-        copy = {"from": detector.ask("backup")["from"], "cursor": 0}
-        until("a part of the backup", lambda: "size" in detector.see("backup", **copy))
-    if stage.build.since("0.6.0"):
-        stage.see("request what-if with a warning", {"warnings": detector.ask("what-if", policy="phi=12", group="lab")["warnings"]})
-    if stage.build.since("0.7.0"):
-        thresholds(stage, detector)
-        forget_sender(detector, "of a node that sends", node="eager/up")
-        forget_sender(detector, "of a selection that sends", group="eager")
-    if stage.build.since("0.8.0"):
-        (stage.folder / "tuned.yaml").write_text(stage.run(f"tune --yaml {detector.asking}"))
-        stage.see_status("detect with the lines of tune --yaml", "detect --check-config --config tuned.yaml")
-        (stage.folder / "bounds.yaml").write_text("levels: {suspect: after=10s}\n")
-        stage.see_status("detect with bounds and no rule", "detect --check-config --config bounds.yaml")
+    for do in ("overview", "groups", "history"):
+        detector.see(do)
+    detector.see("pause", "of a selection", group="lab", labels=["zone=a"], seconds=60, until_heard=True)
+    stage.see_command("pause --list", detector.asking)
+    detector.see("resume", "of a selection", group="lab", labels=["zone=a"])
+    for command in ("top --once", "history", "pause --group lab --for 1h", "resume --group lab"):
+        stage.see_command(command, detector.asking)
+    stage.see_command("backup", f"phi.backup {detector.asking}")
+    copy = {"from": detector.ask("backup")["from"], "cursor": 0}
+    until("a part of the backup", lambda: "size" in detector.see("backup", **copy))
+    stage.see("request what-if with a warning", {"warnings": detector.ask("what-if", policy="phi=12", group="lab")["warnings"]})
+    thresholds(stage, detector)
+    forget_sender(detector, "of a node that sends", node="eager/up")
+    forget_sender(detector, "of a selection that sends", group="eager")
+    (stage.folder / "tuned.yaml").write_text(stage.run(f"tune --yaml {detector.asking}"))
+    stage.see_status("detect with the lines of tune --yaml", "detect --check-config --config tuned.yaml")
+    (stage.folder / "bounds.yaml").write_text("levels: {suspect: after=10s}\n")
+    stage.see_status("detect with bounds and no rule", "detect --check-config --config bounds.yaml")
     changes(stage, detector)
 
 
@@ -172,9 +163,8 @@ def changes(stage: Stage, detector: StagedDetector) -> None:
             "tune suspect=phi=3 --group lab", "tune --unset suspect --group lab", "pause lab/up --for 1h", "resume lab/up",
             "record --off", "record --on", "forget lab/resting"):
         stage.see_command(command, detector.asking)
-    if stage.build.since("0.2.0"):
-        detector.see("forget", "of a selection", nodes="hasty/*")
-        stage.see_command("forget --group lab", detector.asking)
+    detector.see("forget", "of a selection", nodes="hasty/*")
+    stage.see_command("forget --group lab", detector.asking)
 
 
 def see_variables(stage: Stage, section: str, environment: str) -> None:
@@ -188,7 +178,7 @@ def events(stage: Stage) -> None:
     """Each kind of event, and the notices that a script can cause."""
     file = stage.folder / "phi.yaml"
     file.write_text("damping: {flaps: 1}\n")
-    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off")
     feed = Feed(detector)
     up, down = Node("lab/up", detector), Node("hasty/down", detector)
     teach(detector, 10, up, down)
@@ -208,22 +198,20 @@ def events(stage: Stage) -> None:
     for code, do, fields in steps:
         detector.ask(do, **fields)
         feed.see(code=code)
-    if stage.build.since("0.2.0"):
-        see_event(stage, detector.logged(code="detector-started"))
-        up.incarnation += 1
-        up.send()
-        feed.see(code="restarted")
-        if stage.build.since("0.3.0"):
-            up.send(LONG | REASON, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
-        up.send(LONG | FAILURE)
-        feed.see(node="up", cause="failure-reported")
-        detector.program.send_signal(signal.SIGSTOP)
-        time.sleep(1)  # longer than the detector ever sleeps, so that it wakes late
-        detector.program.send_signal(signal.SIGCONT)
-        see_event(stage, detector.logged(code="detector-paused"))
-        file.write_text("damping: {flaps: 2}\n")
-        detector.program.send_signal(signal.SIGHUP)
-        feed.see(code="reloaded")
+    see_event(stage, detector.logged(code="detector-started"))
+    up.incarnation += 1
+    up.send()
+    feed.see(code="restarted")
+    up.send(LONG | REASON, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
+    up.send(LONG | FAILURE)
+    feed.see(node="up", cause="failure-reported")
+    detector.program.send_signal(signal.SIGSTOP)
+    time.sleep(1)  # longer than the detector ever sleeps, so that it wakes late
+    detector.program.send_signal(signal.SIGCONT)
+    see_event(stage, detector.logged(code="detector-paused"))
+    file.write_text("damping: {flaps: 2}\n")
+    detector.program.send_signal(signal.SIGHUP)
+    feed.see(code="reloaded")
     up.send(LONG | GOODBYE)
     feed.see(node="up", to="left")
     detector.ask("forget", node="lab/up")
@@ -232,8 +220,8 @@ def events(stage: Stage) -> None:
 
 def holds(stage: Stage) -> None:
     """A mass silence. The timeout is far above the gaps of a busy machine, so all nodes are overdue when the first one is due."""
-    policy = "mistakes=1/1h,after=5s,within=6s" if stage.build.since("0.2.0") else HASTY
-    detector = StagedDetector(stage, f"detect {levels(stage.build, policy)}")
+    policy = "mistakes=1/1h,after=5s,within=6s"
+    detector = StagedDetector(stage, f"detect {levels(policy)}")
     feed = Feed(detector)
     nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
     teach(detector, 25, *nodes)
@@ -241,7 +229,7 @@ def holds(stage: Stage) -> None:
     held = until("a held node", lambda: [
         answer for node in nodes if "held_seconds" in (answer := detector.ask("explain", node=node.name))])
     stage.see("request explain in a hold", {"held_seconds": held[0]["held_seconds"]})
-    stage.see("request status in a hold", {"holds": detector.ask("status")["holds"]} if stage.build.since("0.2.0") else {})
+    stage.see("request status in a hold", {"holds": detector.ask("status")["holds"]})
     feed.see_beacon("beacon in a hold")
 
     def release() -> Any:
@@ -275,6 +263,7 @@ def web(stage: Stage) -> None:
         ("tune", "", {"level": "suspect", "policy": "phi=3", "group": "lab"}),
         ("tune", "with unset", {"level": "evict", "unset": True, "node": "hasty/down"}),
         ("pause", "", {"node": "lab/up", "seconds": 3600, "until_heard": True, "reason": "new disk"}),
+        ("pause-alerts", "", {"node": "lab/up", "seconds": 3600, "reason": "new disk"}),
         ("resume", "", {"node": "lab/up"}),
         ("forget", "", {"node": "lab/gone"}),
         ("pause", "of a selection", {"nodes": "lab/*", "group": "lab", "labels": ["zone"], "seconds": 3600}),

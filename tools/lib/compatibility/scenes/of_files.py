@@ -14,38 +14,33 @@ def analyses(stage: Stage) -> None:
     write_trace(stage, "long.csv", 1500)
     stage.see_command("replay", "long.csv --timing --profile lan")
     unpack(FIXTURES / "0.1.0/recording", stage.folder / "recording")
-    if stage.build.since("0.3.0"):
-        (stage.folder / "table.csv").write_text("id,host,at_ms\n" + "".join(f"{row},web,{row * 500}\n" for row in range(20)))
-        stage.see_command("replay", "table.csv --node-column host", "replay of a table")
+    (stage.folder / "table.csv").write_text("id,host,at_ms\n" + "".join(f"{row},web,{row * 500}\n" for row in range(20)))
+    stage.see_command("replay", "table.csv --node-column host", "replay of a table")
     stage.see_command("replay", "recording --events events", "replay of a recording")
     for event in map(json.loads, (stage.folder / "events").read_text().splitlines()):
         if event["kind"] == "transition" and event["to"] in ("learning", "suspected"):
             see_event(stage, event, "replayed event")
     stage.run("replay long.csv --policy mistakes=1/1d,within=1200ms --events notices")
     for event in map(json.loads, (stage.folder / "notices").read_text().splitlines()):
-        if event.get("code") in ("infeasible", "budget-infeasible"):
+        if event.get("code") == "budget-infeasible":
             stage.see("replayed notice budget-infeasible", event)
-    if stage.build.since("0.2.0"):
-        (stage.folder / "scenario").write_text(SCENARIO)
-        stage.see_command("simulate", "scenario --events")
-        stage.see_command("plan", "--no-timing --warm-up 100 --heartbeats 100 --every 1s")
-    if stage.build.since("0.5.0"):
-        # Every ten minutes, the node stalls for 20 s, which exceeds the default maximum.
-        rows = [f"train/n,{number},{(number + number // 600 * 20) * 10**9}\n" for number in range(4000)]
-        (stage.folder / "stalls.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
-        report = json.loads(stage.run("replay --suggest --json stalls.csv"))
-        stage.see("phi replay --suggest --json", {key: report[key] for key in ("suggestions", "suggestion_notes")})
-        stage.see_command("replay", "stalls.csv --policy after=25s --group train --node 'n*'", "replay with a setting")
-    if stage.build.since("0.6.0"):
-        # The node lab/dead sends only for the first 100 s.
-        rows = [f"lab/{node},{number},{number * 10**9}\n" for number in range(400) for node in ("up", "dead") if node == "up" or number < 100]
-        (stage.folder / "death.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
-        report = json.loads(stage.run("replay --json death.csv --policy phi=12,within=20s"))
-        stage.see("phi replay with a death --json", {key: report[key] for key in ("deaths", "warnings")})
-        stage.facts["phi replay --deadlines -", "columns"] = stage.run("replay death.csv --deadlines -").splitlines()[0]
-    if stage.build.since("0.7.0"):
-        stage.see_command("replay", "death.csv --threshold 4", "replay with a threshold")
-        logs(stage)
+    (stage.folder / "scenario").write_text(SCENARIO)
+    stage.see_command("simulate", "scenario")
+    stage.see_command("plan", "--no-timing --warm-up 100 --heartbeats 100 --every 1s")
+    # Every ten minutes, the node stalls for 20 s, which exceeds the default maximum.
+    rows = [f"train/n,{number},{(number + number // 600 * 20) * 10**9}\n" for number in range(4000)]
+    (stage.folder / "stalls.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
+    report = json.loads(stage.run("replay --suggest --json stalls.csv"))
+    stage.see("phi replay --suggest --json", {key: report[key] for key in ("suggestions", "suggestion_notes")})
+    stage.see_command("replay", "stalls.csv --policy after=25s --group train --node 'n*'", "replay with a setting")
+    # The node lab/dead sends only for the first 100 s.
+    rows = [f"lab/{node},{number},{number * 10**9}\n" for number in range(400) for node in ("up", "dead") if node == "up" or number < 100]
+    (stage.folder / "death.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
+    report = json.loads(stage.run("replay --json death.csv --policy phi=12,within=20s"))
+    stage.see("phi replay with a death --json", {key: report[key] for key in ("deaths", "warnings")})
+    stage.facts["phi replay --deadlines -", "columns"] = stage.run("replay death.csv --deadlines -").splitlines()[0]
+    stage.see_command("replay", "death.csv --threshold 4", "replay with a threshold")
+    logs(stage)
 
 
 def logs(stage: Stage) -> None:
@@ -71,13 +66,9 @@ def comparisons(stage: Stage) -> None:
     for name in ("one.csv", "two.csv"):
         write_trace(stage, name, 400)
     stage.see_command("compare", "long.csv")
-    if stage.build.since("0.3.0"):
-        stage.see_command("compare", "long.csv --policy price=3")
-    # The first names show that they still work. Only one release refuses them.
-    for first, name, traces in (
-            ("--halves", "--hold-out", "long.csv"), ("--budgets", "--check-budgets", "long.csv"),
-            ("--early", "--cold-start", "one.csv two.csv")):
-        stage.see_command(f"compare {name if stage.build.version == '0.2.0' else first}", traces, f"compare {name}")
+    stage.see_command("compare", "long.csv --policy price=3")
+    for option, traces in (("--hold-out", "long.csv"), ("--check-budgets", "long.csv"), ("--cold-start", "one.csv two.csv")):
+        stage.see_command(f"compare {option}", traces)
     stage.run("fit long.csv --name mine --output profile.json")
     stage.see("profile of phi fit", json.loads((stage.folder / "profile.json").read_text()))
 
@@ -97,11 +88,10 @@ def variables(stage: Stage) -> None:
 
     phi, socket = stage.build.phi, f"ipc://{stage.folder}/socket"
     see(phi, "detect --check-config", PHI_CONFIG="")
-    if stage.build.since("0.2.0"):
-        stage.run("keygen --init keys")
-        key, server, roles = "--key keys/detector.key", "--server-key keys/detector.pub", "--roles keys/roles"
-        see(phi, "detect --check-config", PHI_KEY=roles, PHI_ROLES=key)
-        see(phi, f"relay --from {socket} --to {socket}-2", PHI_ROLES=f"{key} {server}")
-        see(phi, f"record recording --heartbeats {socket}", PHI_ROLES=key)
-        see(phi, f"status --control {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)
-        see(stage.build.phi_beat, f"--group g --node n --to {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)
+    stage.run("keygen --init keys")
+    key, server, roles = "--key keys/detector.key", "--server-key keys/detector.pub", "--roles keys/roles"
+    see(phi, "detect --check-config", PHI_KEY=roles, PHI_ROLES=key)
+    see(phi, f"relay --from {socket} --to {socket}-2", PHI_ROLES=f"{key} {server}")
+    see(phi, f"record recording --heartbeats {socket}", PHI_ROLES=key)
+    see(phi, f"status --control {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)
+    see(stage.build.phi_beat, f"--group g --node n --to {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)

@@ -47,10 +47,8 @@ def members(stage: Stage) -> None:
     detector.ask("forget", node="lab/forgotten")
     for reason in ("suspected", "left", "restarted", "forgotten"):
         see_line(kind="lost", reason=reason)
-    if stage.build.since("0.7.0"):
-        streamed_members(stage, detector)
-    if stage.build.since("0.9.0"):
-        kept_members(stage, detector)
+    streamed_members(stage, detector)
+    kept_members(stage, detector)
     detector.program.stop()
     see_line(kind="stale")
 

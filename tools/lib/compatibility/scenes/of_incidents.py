@@ -17,7 +17,7 @@ from .of_detector import levels, see_variables
 def incidents(stage: Stage) -> None:
     """An open, a changed, and a closed incident, and a receiver that fails."""
     (stage.folder / "phi.yaml").write_text("incidents: {after: 0s}\nnotify: [{exec: 'false'}]\n")
-    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off", serves=True)
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off", serves=True)
     stays, goes = Node("lab/stays", detector), Node("lab/goes", detector)
     teach(detector, 10, stays, goes)
     for node in (stays, goes):
@@ -30,25 +30,23 @@ def incidents(stage: Stage) -> None:
         see_event(stage, detector.logged(code=code))
     until("a receiver that fails", lambda: "failure" in detector.ask("status")["receivers"][0])
     status = detector.ask("status")
-    keys = ["open_incidents", "receivers", *["alert_scope"] * stage.build.since("0.4.0")]
+    keys = ["open_incidents", "receivers", "alert_scope"]
     stage.see("request status with incidents", {key: status[key] for key in keys})
     detector.see("incidents")
     stage.see_command("incidents", detector.asking)
     stage.see_command("status", detector.asking, name="status with incidents")
     see_route(detector, "/api/v1/incidents")
     see_metrics(detector)
-    if stage.build.since("0.4.0"):
-        see_route(detector, "/api/v1/availability?buckets=2&outages=1")
-        for path in (
-                "availability?group=lab&node=lab/*&label=zone&level=suspect&seconds=3600&limit=1",
-                "availability?from=2020-01-01T00:00:00Z&to=2020-01-02T00:00:00Z", "incidents?limit=1"):
-            see_route(detector, f"/api/v1/{path}")
-        detector.see("availability")
-        stage.see_command("history --availability", detector.asking)
-        stays.send(LONG | FAILURE, labels=b'{"zone":"b"}')
-        see_event(stage, detector.logged(code="relabelled"))
-    if stage.build.since("0.7.0"):
-        probed_target(stage, detector)
+    see_route(detector, "/api/v1/availability?buckets=2&outages=1")
+    for path in (
+            "availability?group=lab&node=lab/*&label=zone&level=suspect&seconds=3600&limit=1",
+            "availability?from=2020-01-01T00:00:00Z&to=2020-01-02T00:00:00Z", "incidents?limit=1"):
+        see_route(detector, f"/api/v1/{path}")
+    detector.see("availability")
+    stage.see_command("history --availability", detector.asking)
+    stays.send(LONG | FAILURE, labels=b'{"zone":"b"}')
+    see_event(stage, detector.logged(code="relabelled"))
+    probed_target(stage, detector)
 
 
 def probed_target(stage: Stage, detector: StagedDetector) -> None:
@@ -70,7 +68,7 @@ def messages(stage: Stage) -> None:
     notify = [{**receivers.item(kind), **options.get(kind, {})} for kind in KINDS]
     notify.append({"exec": "cat >input.new; env >variables; mv input.new input"})
     (stage.folder / "phi.yaml").write_text(json.dumps({"incidents": {"after": "3s"}, "notify": notify}))
-    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off")
     lone, rack = Node("lab/lone", detector), [Node(f"lab/rack-{number}", detector, labels=b'{"rack":"2"}') for number in range(3)]
     teach(detector, 10, lone, *rack, *(Node(f"lab/up-{number}", detector) for number in range(6)))
 
@@ -106,7 +104,7 @@ def reminders(stage: Stage) -> None:
     items = [f"slack={receivers.url}/slack", "ntfy=file:address", json.dumps(webhook), json.dumps(command)]
     options = " ".join(f"--notify {shlex.quote(item)}" for item in items)
     (stage.folder / "phi.yaml").write_text("incidents: {after: 0s}\n")
-    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off {options}", serves=True)
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off {options}", serves=True)
     watchers = Receivers(stage)
     stage.start(f"watch --notify webhook={watchers.url}/webhook {detector.watching}", PHI_INCIDENTS="{after: 0s}")
     node = Node("lab/failed", detector)

@@ -41,14 +41,13 @@ def jobs(stage: Stage) -> None:
     detector.see("tune", "of a job", node="jobs/hourly")
     stage.see_command("explain", f"jobs/nightly {detector.asking}", "explain of a job")
     see_route(detector, "/api/v1/node?node=jobs/nightly", variant="of a job")
-    if stage.build.since("0.5.0"):
-        see_route(detector, "/beat/jobs/aliases?cron=20/15+*+*+*+%3F&timezone=UTC&rid=first")
-        see_route(detector, "/beat/jobs/mistaken?grace=nonsense")
-        detector.logged(node="mistaken")  # the ping counts without its option
-        detector.program.stop()
-        detector.start()
-        ping(detector, "/beat/jobs/hourly")
-        see_event(stage, detector.logged(code="run-succeeded"))
+    see_route(detector, "/beat/jobs/aliases?cron=20/15+*+*+*+%3F&timezone=UTC&rid=first")
+    see_route(detector, "/beat/jobs/mistaken?grace=nonsense")
+    detector.logged(node="mistaken")  # the ping counts without its option
+    detector.program.stop()
+    detector.start()
+    ping(detector, "/beat/jobs/hourly")
+    see_event(stage, detector.logged(code="run-succeeded"))
 
 
 def runs(stage: Stage) -> None:

@@ -26,6 +26,7 @@ class Etcd:
             raise Failure("etcd is not installed: run 'tools/setup --all-tests'")
         self.url, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self.options = f"--cluster shop --etcd {self.url}"
+        self.as_member = f"{self.options} --name one --replicas 1"
         self.program = stage.launch([
             program, "--data-dir=etcd", f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
             f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}"])
@@ -57,7 +58,11 @@ class Etcd:
 
 
 def member(stage: Stage, etcd: Etcd, options: str = "") -> StagedDetector:
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} {etcd.options} --name one --replicas 1 {options}", serves=True)
+    detector = StagedDetector(stage, f"detect {levels()} {etcd.as_member} {options}", serves=True)
+    return joined(detector)
+
+
+def joined(detector: StagedDetector) -> StagedDetector:
     until("the detector to join", lambda: detector.program.poll() is not None or (
         detector.ask("status")["cluster"].get("shards") == 256 and detector.ask("status")["cluster"]["scope"] == "cluster"))
     return detector
@@ -76,9 +81,9 @@ def busy_cluster(stage: Stage, etcd: Etcd) -> StagedDetector:
     return detector
 
 
-def claim_lead(stage: Stage, etcd: Etcd) -> Process:
+def claim_lead(stage: Stage, etcd: Etcd, options: str = "") -> Process:
     """Returns the `phi lead` of lab/up when its job runs."""
-    lead = stage.start(f"lead --group lab --node up --exec '{TOKEN_JOB}' {etcd.options}")
+    lead = stage.start(f"lead --group lab --node up --exec '{TOKEN_JOB}' {etcd.options} {options}")
     until("the job of the leader", (stage.folder / "token").exists, lead)
     return lead
 
@@ -112,15 +117,13 @@ def cluster(stage: Stage) -> None:
     until("the variables of a leader's job", (stage.folder / "variables").exists)
     job.stop()
     see_variables(stage, "phi lead --exec", (stage.folder / "variables").read_text())
-    if stage.build.since("0.8.0"):
-        claims(stage, etcd)
-    if stage.build.since("0.7.0"):
-        detector.program.stop()
-        stage.see("etcd stopped/one", json.loads(etcd.values()["/phi/shop/stopped/one"]))
+    claims(stage, etcd)
+    detector.program.stop()
+    stage.see("etcd stopped/one", json.loads(etcd.values()["/phi/shop/stopped/one"]))
 
 
 def quorum(stage: Stage) -> None:
-    detectors = [StagedDetector(stage, f"detect {levels(stage.build)}", name) for name in ("one", "two")]
+    detectors = [StagedDetector(stage, f"detect {levels()}", name) for name in ("one", "two")]
     both = " ".join(detector.watching for detector in detectors)
     watch = stage.start(f"watch --json --timeout {PATIENCE}s {both}")
     nodes = [Node(name, *detectors) for name in ("lab/up", "hasty/down")]

@@ -30,7 +30,7 @@ def see_problem(detector: StagedDetector, kind: str) -> None:
 def invitations(stage: Stage) -> None:
     """Each kind of invitation, the ways in which a client finds its detector, and a revocation."""
     address = free_address()
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} --state state --listen {address}")
+    detector = StagedDetector(stage, f"detect {levels()} --state state --listen {address}")
     tokens = join_all(stage)
     for thing, value in rights(detector).items():
         stage.facts["invitations", thing] = json.dumps(value)
@@ -61,11 +61,10 @@ def invitations(stage: Stage) -> None:
     until("the refusal of a revoked token", lambda: stage.attempt(join).returncode)
     stage.see_status("join with a revoked token", join)
     stage.see_status("join with a token that is cut off", f"join {tokens['node'][:-5]} --output damaged")
-    if stage.build.since("0.6.0"):
-        until("a user of an invitation", lambda: users(stage))
-        stage.see_command("invite --list", "--state state")
-        stage.see_status("backup --include-key", f"backup backup --include-key state/keys/detector.key {detector.asking}")
-        several_roles(stage, tokens)
+    until("a user of an invitation", lambda: users(stage))
+    stage.see_command("invite --list", "--state state")
+    stage.see_status("backup --include-key", f"backup backup --include-key state/keys/detector.key {detector.asking}")
+    several_roles(stage, tokens)
 
 
 def several_roles(stage: Stage, tokens: dict[str, str]) -> None:
@@ -80,7 +79,7 @@ def several_roles(stage: Stage, tokens: dict[str, str]) -> None:
 
 def access(stage: Stage) -> None:
     """The incidents about keys, a request through a proxy, and the status of nodes that a problem does not affect."""
-    options = f"detect {levels(stage.build)} --hold off --state state"
+    options = f"detect {levels()} --hold off --state state"
     detector = StagedDetector(stage, f"{options} --listen {free_address()}", serves=True)
     see_route(detector, "/api/v1/status", variant="through a proxy", Via="1.1 proxy")
     invitation = invite(stage, "web --expires 1d")
@@ -127,9 +126,8 @@ def suggestions(stage: Stage) -> None:
     selection = {"group": "lab", "nodes": "lab/*", "labels": ["zone=a"]}
     stage.see("request suggest", detector.ask("suggest", **selection))
     stage.see_command("tune --suggest", detector.asking)
-    if stage.build.since("0.6.0"):
-        explanation = json.loads(stage.run(f"explain lab/stalling --json {detector.asking}"))
-        stage.see("phi explain with a suggestion --json", {key: explanation[key] for key in ("suggestions", "suggestion_notes")})
+    explanation = json.loads(stage.run(f"explain lab/stalling --json {detector.asking}"))
+    stage.see("phi explain with a suggestion --json", {key: explanation[key] for key in ("suggestions", "suggestion_notes")})
     for path in ("suggest", "suggest?group=lab&node=lab/*&label=zone"):
         see_route(detector, f"/api/v1/{path}")
     see_route(detector, "/api/v1/what-if", {"policy": "timeout=1h", **selection}, "of a selection", **header)
@@ -138,7 +136,7 @@ def suggestions(stage: Stage) -> None:
 
 def filters(stage: Stage) -> None:
     """Which nodes a filter for states selects. Only reports change a verdict here."""
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off")
+    detector = StagedDetector(stage, f"detect {levels()} --hold off")
     up, failed, gone = (Node(f"lab/{name}", detector) for name in ("up", "failed", "gone"))
     teach(detector, 10, up, failed, gone)
     failed.send(LONG | FAILURE)
@@ -161,7 +159,7 @@ def filters(stage: Stage) -> None:
 
 def statuses(stage: Stage) -> None:
     """The exit statuses on which scripts rely."""
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state state")
+    detector = StagedDetector(stage, f"detect {levels()} --hold off --state state")
     up, failing = Node("web/up", detector), Node("db/failing", detector)
     teach(detector, 10, up, failing)
     status = f"status {detector.asking}"
@@ -193,14 +191,13 @@ def statuses(stage: Stage) -> None:
     (stage.folder / "backup").write_bytes(content)
     stage.see_status("restore of a damaged backup", "restore backup --state damaged")
     stage.facts["exit status", "phi detect after SIGTERM"] = str(detector.program.stop())
-    if stage.build.since("0.7.0"):
-        lost_state(stage)
-        unwritable_state(stage)
+    lost_state(stage)
+    unwritable_state(stage)
 
 
 def lost_state(stage: Stage) -> None:
     """A detector starts again with a ruined database. It reports the loss until its operator deletes the file `lost`."""
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state ruined", "ruined")
+    detector = StagedDetector(stage, f"detect {levels()} --hold off --state ruined", "ruined")
     teach(detector, 10, Node("lab/up", detector))
     detector.program.stop()
     (stage.folder / "ruined/phi.sqlite").write_bytes(b"no database" * 1000)
@@ -216,7 +213,7 @@ def lost_state(stage: Stage) -> None:
 def unwritable_state(stage: Stage) -> None:
     """A limit on the size of files stands in for a full disk. The detector applies each change, and says that it is not stored."""
     limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 1; exec "$0" "$@"', stage.build.phi]
-    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state full", "limited", launcher=limited)
+    detector = StagedDetector(stage, f"detect {levels()} --hold off --state full", "limited", launcher=limited)
     teach(detector, 10, Node("lab/up", detector))
     until("the loss of the state store", lambda: detector.ask("status")["state_store"].get("lost"))
     for command in ("tune after=90m --node", "pause --for 1h", "resume", "forget"):

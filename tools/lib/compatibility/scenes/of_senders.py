@@ -1,4 +1,5 @@
 """The script for relays, probes, and heartbeats by HTTP, under the rules of `of_detector.py`."""
+import contextlib
 import http.server
 import itertools
 import json
@@ -17,12 +18,14 @@ from .of_fleets import configured
 # In two groups, each of which is too small for a hold of its own.
 CARRIED = ("api/one", "api/two", "db/one", "db/two")
 BRIEF = {"levels": {"suspect": "timeout=5s"}}
+# The detector soon suspects the nodes in `CARRIED`, and holds their suspicions briefly.
+RELAYED: dict[str, object] = {"hold": {"max_duration": "2s"}, "incidents": {"after": "1s"}, "groups": {"api": BRIEF, "db": BRIEF}}
 
 
 class Site:
-    """A web server to probe. It answers with its statuses in turn."""
+    """A web server to probe. It answers with its statuses in turn. Scripts that run at the same time can share an `address`."""
 
-    def __init__(self, stage: Stage, *statuses: int) -> None:
+    def __init__(self, stage: Stage, *statuses: int, address: tuple[str, int] = ("127.0.0.1", 0)) -> None:
         self.answer_with(*statuses)
         site = self
 
@@ -30,16 +33,21 @@ class Site:
             def do_GET(self) -> None:
                 self.send_response(next(site.statuses))
                 self.send_header("Content-Length", "5")
-                self.end_headers()
-                self.wfile.write(b"ready")
+                # The prober may have ended meanwhile.
+                with contextlib.suppress(ConnectionError):
+                    self.end_headers()
+                    self.wfile.write(b"ready")
 
             def log_message(self, *_: object) -> None:
                 pass
 
-        server = stage.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        class Server(http.server.ThreadingHTTPServer):
+            allow_reuse_port = address[1] != 0
+
+        server = stage.enter_context(Server(address, Handler))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         stage.callback(server.shutdown)
-        self.address = f"127.0.0.1:{server.server_port}"
+        self.address = f"{address[0]}:{server.server_port}"
 
     def answer_with(self, *statuses: int) -> None:
         self.statuses = itertools.cycle(statuses)
@@ -50,9 +58,8 @@ class Site:
 
 
 def behind_relay(stage: Stage, settings: dict[str, object], options: str = "") -> StagedDetector:
-    """A detector that soon suspects the nodes in `CARRIED`, and holds their suspicions briefly. It names a relay by its TCP address."""
-    brief = {"hold": {"max_duration": "2s"}, "incidents": {"after": "1s"}, "groups": {"api": BRIEF, "db": BRIEF}}
-    return configured(stage, brief | settings, options, heartbeats="tcp://127.0.0.1:*")
+    """A detector names a relay by its TCP address."""
+    return configured(stage, RELAYED | settings, options, heartbeats="tcp://127.0.0.1:*")
 
 
 def start_relay(detector: StagedDetector) -> Relay:

@@ -73,18 +73,16 @@ def sharing(stage: Stage) -> None:
         for event in answer.get("events", []):
             stage.facts[f"request {do} of a cluster", f"scope of {event['node']}"] = event["scope"]
     see_stream(detector, "scope=cluster&kind=transition&to=suspected&tail=1000", "message")
-    if stage.build.since("0.6.0"):
-        detector.see("members", "of a cluster", group="lab")
-        members = stage.start(f"watch --members --json {detector.watching}")
-        stage.see("phi watch --members --json", members.json_line(kind="joined"))
-        add_secrets(stage)
-        ping(detector, "/beat/jobs/nightly", "copied 14 files")
-        for start in ("runs/jobs/nightly/", "secrets/tokens/", "secrets/pings/", "reports/one"):
-            stage.see(f"etcd {start}", json.loads(record(etcd, start)))
-        etcd.program.kill()
-        stale = until("stale members", lambda: detector.ask("members").get("stale"))
-        stage.see("request members without etcd", {"stale": stale})
-    if stage.build.since("0.7.0"):
-        alerts = until("the alert about etcd", lambda: [
-            event["payload"] for event in receivers.bodies("pagerduty") if event.get("payload", {}).get("source") == "etcd"])
-        stage.facts["message to pagerduty", "alert about etcd"] = f"{alerts[0]['severity']} {alerts[0]['class']}"
+    detector.see("members", "of a cluster", group="lab")
+    members = stage.start(f"watch --members --json {detector.watching}")
+    stage.see("phi watch --members --json", members.json_line(kind="joined"))
+    add_secrets(stage)
+    ping(detector, "/beat/jobs/nightly", "copied 14 files")
+    for start in ("runs/jobs/nightly/", "secrets/tokens/", "secrets/pings/", "reports/one"):
+        stage.see(f"etcd {start}", json.loads(record(etcd, start)))
+    etcd.program.kill()
+    stale = until("stale members", lambda: detector.ask("members").get("stale"))
+    stage.see("request members without etcd", {"stale": stale})
+    alerts = until("the alert about etcd", lambda: [
+        event["payload"] for event in receivers.bodies("pagerduty") if event.get("payload", {}).get("source") == "etcd"])
+    stage.facts["message to pagerduty", "alert about etcd"] = f"{alerts[0]['severity']} {alerts[0]['class']}"

@@ -47,7 +47,7 @@ def open_alerts(stage: Stage, by_watcher: bool, backup: str | None = None) -> li
     leaving.send(LONG | GOODBYE)
     for node in failing:
         node.send(LONG | FAILURE)
-    # From 0.4.0 on, Alertmanager has one alert for each group of the rack.
+    # Alertmanager has one alert for each group of the rack.
     until("three alerts", lambda: receivers.open_at_pagerduty() == SUBJECTS == sorted(set(receivers.open_at_alertmanager())))
     until("three incidents", lambda: len(receivers.open_at_webhook()) == len(SUBJECTS))
     if backup:
@@ -73,8 +73,7 @@ def end_alerts(stage: Stage, earlier: list[Request], by_watcher: bool) -> dict[s
     if not by_watcher:
         listed = detector.ask("incidents")
         found["incidents of the detector"] = {state: [each["id"] for each in listed[state]] for state in ("open", "closed")}
-    if stage.build.since("0.4.0"):
-        found["scope"] = detector.ask("status")["alert_scope"]
+    found["scope"] = detector.ask("status")["alert_scope"]
     nodes = troubled_nodes(detector)
 
     def are_all_ended() -> bool:

@@ -11,28 +11,30 @@ CANDIDATES = "/phi/shop/candidates/"
 CLAIM = "/phi/shop/claims/lab"
 # Stands for the name of the machine that wrote the fixture.
 HOST = "former-host"
+# By fixture, the options of `phi lead`.
+OPTIONS = {"claims": "", "named-claims": "--job mailer"}
 
 
-def run_claim(stage: Stage) -> None:
+def run_claim(stage: Stage, options: str) -> None:
     """Writes the `values` in etcd while a job runs. They include those that end with a lease."""
     server = Etcd(stage)
     detector = member(stage, server)
     teach(detector, 5, Node("lab/up", detector))
-    claim_lead(stage, server)
+    claim_lead(stage, server, options)
     values = server.values()
     for key, value in values.items():
-        if key == CLAIM or key.startswith(CANDIDATES):
+        if key.startswith((CLAIM, CANDIDATES)):
             values[key] = json.dumps(json.loads(value) | {"host": HOST}, separators=(",", ":"))
     (stage.folder / "values").write_text(json.dumps(values, indent=0))
 
 
-def find_claim(stage: Stage, values: dict[str, str]) -> dict[str, object]:
+def find_claim(stage: Stage, values: dict[str, str], options: str) -> dict[str, object]:
     """The new process says for which process it waits. It runs the job when that candidate is gone, with a higher token."""
     server = Etcd(stage)
     server.fill(values)
     former_token = stage.start(f"lead --group lab --json {server.options}").json_line(node="up")["token"]
     file = stage.folder / "token"
-    lead = stage.start(f"lead --group lab --node up --exec '{TOKEN_JOB}' {server.options}")
+    lead = stage.start(f"lead --group lab --node up --exec '{TOKEN_JOB}' {server.options} {options}")
     lead.line(HOST)
     found: dict[str, object] = {"the job runs beside the former one": file.exists()}
     for key in values:

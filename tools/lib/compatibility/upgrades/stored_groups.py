@@ -1,5 +1,6 @@
 """An upgrade with a replaced node, a permanent group, an announced absence, an incident of a minority, and the output of a failed job."""
 import json
+import time
 
 from harness import until
 
@@ -22,15 +23,20 @@ def run_groups(stage: Stage) -> None:
     names = ["api/replaced", "db/away", "db/missed", "lab/away", "lab/missed", "lab/gone", *MINORITY, *healthy]
     nodes = {name: Node(name, detector, labels=b"{}") for name in names}
     teach(detector, 10, *nodes.values())
-    for name in ("api/replaced", *MINORITY):
+    # One step after the other, because nodes that fail together would share one incident.
+    nodes["api/replaced"].send(LONG | FAILURE)
+    until("the incident of the dead node", lambda: open_subjects(detector) == ["api/replaced"])
+    teach(detector, 10, Node("api/successor", detector))
+    until("the replacement", lambda: not open_subjects(detector))
+    for name in MINORITY:
         nodes[name].send(LONG | FAILURE)
+    until("the incident of the minority", lambda: open_subjects(detector) == ["web"])
+    time.sleep(75)  # failures within about a minute count as one outage
     for name in ("db/missed", "lab/gone"):
         nodes[name].send(LONG | GOODBYE)
     nodes["lab/missed"].leave(back_within=2)
     ping(detector, "/beat/jobs/failed/3?every=1d", LONG_OUTPUT)
-    until("five incidents", lambda: open_subjects(detector) == ["api/replaced", "db/missed", "jobs/failed", "lab/missed", "web"])
-    teach(detector, 10, Node("api/successor", detector))
-    until("the replacement", lambda: "api/replaced" not in open_subjects(detector))
+    until("four incidents", lambda: open_subjects(detector) == ["db/missed", "jobs/failed", "lab/missed", "web"])
     nodes["db/away"].send(LONG | GOODBYE)
     nodes["lab/away"].leave(back_within=5)
     for group in ("db", "lab"):

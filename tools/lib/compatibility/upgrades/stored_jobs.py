@@ -50,8 +50,7 @@ def run_jobs(stage: Stage) -> None:
         ping(detector, f"/beat/jobs/{path}", output)
         time.sleep(0.2)  # gives each run a duration
     detector.logged(node="failed", to="suspected")
-    if stage.build.since("0.5.0"):
-        until("the incident of the failed job", lambda: detector.ask("incidents")["open"])
+    until("the incident of the failed job", lambda: detector.ask("incidents")["open"])
     detector.program.stop()
 
 
