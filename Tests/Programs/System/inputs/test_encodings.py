@@ -18,7 +18,7 @@ def phi(run, *arguments, given=b""):
     ("probe --file file --check", b"# B\xfcro\n- {name: B\xfcro, url: 'tcp://127.0.0.1:1'}\n", "file:2"),
     ("detect --check-config --notify ntfy=file:file", b"http://127.0.0.1:1/B\xfcro\n", "ntfy"),
     ("join file", "phi1_token\n".encode("utf-16-le"), "not UTF-8"),
-    ("status --control tcp://127.0.0.1:1 --server-key file", ("a" * 40).encode("utf-16-le"), "file"),
+    ("status --control tcp://127.0.0.1:1 --key file --server-key file", ("a" * 40).encode("utf-16-le"), "file"),
 ])
 def test_a_setting_in_another_encoding_is_refused(run, command, contents, place):
     (run.folder / "file").write_bytes(contents)
