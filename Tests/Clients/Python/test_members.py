@@ -131,10 +131,10 @@ def test_the_examples_in_c_use_invitations(bed):
 
 def test_a_pause_keeps_a_silent_node_only_if_the_node_has_asked_for_it(bed, detector):
     other = RawNode(bed, detector)
-    with phi.members() as view, phi.Node(group="workers", node="own") as own:
+    with phi.members() as view, phi.Node("workers", "own", labels={"port": "1"}) as own:
         own.beat()
         assert changes(view, 1) == ["joined 1"]
-        other.beat(1, "other")
+        other.beat(1, "other", port="1")
         assert changes(view, 1) == ["joined 1"]
         for name in ("own", "other"):
             detector.client.pause(f"workers/{name}", seconds=3600)
