@@ -158,11 +158,12 @@ private func racks() -> Watch {
     }
 
     @Test(arguments: [true, false])
-    mutating func `gets its incident on time, although it was dropped before`(restarts: Bool) throws {
+    mutating func `gets its incident although it was dropped before that was due`(restarts: Bool) throws {
         watch.set(["db/db-1"], .forgotten, at: 2, cause: "displaced")
         if restarts { try watch.restart(at: 5) }
         watch.run(to: 999)
-        #expect(watch.messages.map(\.at) == [10] && watch.opened.map(\.subject) == ["db/db-1"])
+        // An observer that has just started gives each suspected node the usual wait.
+        #expect(watch.messages.map(\.at) == [restarts ? 15 : 10] && watch.opened.map(\.subject) == ["db/db-1"])
     }
 
     @Test mutating func `gets its incident if it is displaced before the level that counts suspects it`() {

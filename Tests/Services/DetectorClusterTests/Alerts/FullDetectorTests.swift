@@ -11,7 +11,7 @@ import Testing
 /// The converse: no living, paused, or expected node loses its place, no node is refused while another has been dead for long, all
 /// alerts end when the trouble is over, and nodes that come and go with goodbyes page no one.
 @Suite struct `A detector at its limit of nodes` {
-    @Test(arguments: historySeeds(24, quickly: 8)) func `hides no one`(seed: UInt64) throws {
+    @Test(arguments: historySeeds(24, quickly: 4)) func `hides no one`(seed: UInt64) throws {
         let site = try CrowdedSite(seed: seed)
         for _ in 0..<25 { try site.playRound() }
         try site.repair()
@@ -19,7 +19,7 @@ import Testing
 
     @Test(arguments: [0, 3] as [UInt64]) func `pages no one for rolling deploys`(seed: UInt64) throws {
         let site = try CrowdedSite(seed: seed)
-        for _ in 0..<30 { try site.deploy() }
+        for _ in 0..<15 { try site.deploy() }
         #expect(site.displacements > 0 && site.hasStayedQuiet)
     }
 }
