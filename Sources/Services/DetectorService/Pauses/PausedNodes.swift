@@ -29,8 +29,8 @@ struct PausedNodes {
         /// As it was reported; nil before the first check.
         var absence: Absence?
         var lastHeard: Instant?
-        /// When it was last seen to be paused, or to have just been resumed. A later heartbeat makes its verdicts current again.
-        var pausedAt: Instant
+        /// Nil until the end of its pause was noted. A later heartbeat makes its verdicts current again.
+        var resumedAt: Instant?
         /// When its own pause ends, or has ended.
         var endOfOwnPause: Instant?
         /// A hold gives it until then to be heard.
@@ -96,9 +96,9 @@ struct PausedNodes {
 
     private mutating func restore(_ node: NodeIdentity, awayAt levels: Int, in detector: Inspector) {
         let key = NodeKey(of: node)
-        let timeouts = detector.unsparedSilence(of: key, at: receivedUntil)?.levels.prefix(levels).map(\.timeout)
-        let absence = Absence(timeouts: timeouts ?? [])
-        entries[key] = Entry(node: node, absence: absence, pausedAt: receivedUntil)
+        let silence = detector.unsparedSilence(of: key, at: receivedUntil)
+        let absence = Absence(timeouts: silence?.levels.prefix(levels).map(\.timeout) ?? [])
+        entries[key] = Entry(node: node, absence: absence, resumedAt: silence?.isPaused == true ? nil : receivedUntil)
         changes.append((node, absence))
         schedule(key, at: receivedUntil)
     }
@@ -106,11 +106,11 @@ struct PausedNodes {
     /// Follows the nodes that these events pause, and looks again at those whose verdicts or lives they change.
     mutating func note(_ events: [Event], in detector: Inspector, plan: PausePlan, at now: Instant) {
         for event in events {
-            var isAboutPause = false
-            if case .notice(let notice) = event { isAboutPause = notice.code == .paused || notice.code == .resumed }
+            let code: Notice.Code? = if case .notice(let notice) = event { notice.code } else { nil }
+            let isAboutPause = code == .paused || code == .resumed
             guard isAboutPause || !entries.isEmpty, let node = event.subject else { continue }
             let key = NodeKey(of: node)
-            if isAboutPause { entries[key, default: Entry(node: node, pausedAt: now)].pausedAt = now }
+            if isAboutPause { entries[key, default: Entry(node: node)].resumedAt = code == .resumed ? now : nil }
             check(key, in: detector, plan: plan)
         }
     }
@@ -145,7 +145,9 @@ struct PausedNodes {
         }
         let isNewSilence = exchange(&entry.lastHeard, with: silence.lastHeard) != silence.lastHeard
         if isNewSilence { entry.heldUntil = nil }
-        if !silence.isPaused, silence.lastHeard ?? entry.pausedAt > entry.pausedAt { return store(nil, for: key) }
+        if !silence.isPaused, let end = entry.resumedAt, let heard = silence.lastHeard, heard > end {
+            return store(nil, for: key)
+        }
         entry.endOfOwnPause = plan.endOfOwnPause(of: key, at: now) ?? entry.endOfOwnPause.map { min($0, now) }
 
         var absence = Absence(timeouts: isNewSilence ? [] : entry.absence?.timeouts ?? [])

@@ -76,9 +76,9 @@ struct MemberWorld {
                 judge.lives[index].frozenUntil = now + .seconds(.random(in: 1...80, using: &random))
                 judge.lives[index].wasFrozen = true
             case 6: judge.lives[index].announcement = try announcement(of: node, index)
-            case 7...8:
+            case 7...8 where downSince == nil:
                 try service.pause(PauseRequest(node, for: .seconds(.random(in: 1...300, using: &random))), at: now)
-            case 9: service.resume(node, at: now)
+            case 9 where downSince == nil: service.resume(node, at: now)
             default: break
             }
         }

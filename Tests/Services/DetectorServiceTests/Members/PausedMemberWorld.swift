@@ -177,7 +177,7 @@ struct PausedMemberWorld {
     private mutating func time(_ seconds: ClosedRange<Int>) -> Duration {
         .seconds(Int.random(in: seconds, using: &random))
     }
-    private mutating func note(_ text: String) { story.append("\(now): \(text)") }
+    private mutating func note(_ text: String) { story.append("\(now.nanoseconds / 1_000_000_000) s: \(text)") }
 
     // MARK: The promises
 

@@ -22,6 +22,7 @@ final class ServedFleet {
         var configuration = Detector.Configuration(
             levels: Level.standard, model: .adaptive(), retention: .seconds(20))
         configuration.rules.all.hold = HoldRule()
+        configuration.rules.all.onClose = .intervals(2)
         var stored = StoreContents()
         stored.epoch = epoch
         let pauses = PausePlan([], windows: windows, wallOffset: 0)
