@@ -103,10 +103,12 @@ package struct TextDecoder: Sendable {
         }
         if let last = units.last, UTF16.isLeadSurrogate(last) { units.removeLast() }
         var utf8: [UInt8] = []
+        utf8.reserveCapacity(bytes.count)
         var codec = UTF16()
         var rest = units.makeIterator()
         while true {
             switch codec.decode(&rest) {
+            case .scalarValue(let scalar) where scalar.isASCII: utf8.append(UInt8(ascii: scalar))
             case .scalarValue(let scalar): UTF8.encode(scalar) { utf8.append($0) }
             case .error: utf8.append(TextEncoding.strayByte)
             case .emptyInput:
