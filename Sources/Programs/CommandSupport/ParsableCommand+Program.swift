@@ -88,7 +88,18 @@ extension ParsableCommand {
 
     /// The inputs that the parser accepts, although they cannot have their effect.
     private static func mistakes(in arguments: [String]) -> [String] {
-        repeatedOptions(in: arguments) + sentences(of: IdleOptions.refused, on: arguments) + misspeltVariables
+        garbledArguments + repeatedOptions(in: arguments) + sentences(of: IdleOptions.refused, on: arguments)
+            + misspeltVariables
+    }
+
+    /// Swift replaces bytes that are not UTF-8 with U+FFFD, which would make different names equal.
+    private static var garbledArguments: [String] {
+        (0..<Int(CommandLine.argc)).dropFirst().compactMap { position in
+            guard let bytes = CommandLine.unsafeArgv[position], String(validatingCString: bytes) == nil else {
+                return nil
+            }
+            return "argument \(position) is not UTF-8: save the script as UTF-8, or use a UTF-8 locale"
+        }
     }
 
     private static func sentences(of rules: [IdleOptions], on arguments: [String]) -> [String] {

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiHeartbeatProtocol
+import PhiPlainText
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.
 package struct ConfigurationSources: Sendable {
@@ -89,7 +90,9 @@ extension ConfigurationBuilder {
         }
         var warnings: [String] = []
         for (name, text) in environment.sorted(by: { $0.key < $1.key }) where name.hasPrefix("PHI_") {
-            if let key = keys[name] {
+            if keys[name] != nil, text.isGarbled {
+                report(.variable(name), "the value is not UTF-8: save the file that sets it as UTF-8")
+            } else if let key = keys[name] {
                 do throws(UnreadableYAML) {
                     let value = try RawValue(variable: name, text)
                     if case .nothing = value.content { continue }

@@ -47,3 +47,12 @@ def test_a_name_in_a_url_must_be_utf8(run, name):
         client.sendall(b"GET /heartbeat/g/" + name + b"?every=1h HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
         assert client.recv(4096).startswith(b"HTTP/1.1 400")
     assert detector.get("nodes")["nodes"] == []
+
+
+@pytest.mark.parametrize(("options", "variables", "status"), [(["--expect=g/Büro"], {}, 64), ([], {"PHI_NODES": "{g/Büro: {}}"}, 2)])
+def test_a_name_in_an_option_or_a_variable_must_be_utf8(run, options, variables, status):
+    for encoding, expected in ("utf-8", 0), ("latin-1", status):
+        environment = run.environment | {name: value.encode(encoding) for name, value in variables.items()}
+        words = [run.phi, "detect", "--check-config", *(option.encode(encoding) for option in options)]
+        done = subprocess.run(words, cwd=run.folder, env=environment, capture_output=True, text=True, timeout=120, check=False)
+        assert (done.returncode, "as UTF-8" in done.stderr) == (expected, bool(expected)), done.stderr
