@@ -9,6 +9,8 @@ import Synchronization
 /// Shows a feed to people and programs, and passes its events to hooks.
 package final class FeedView: Sendable {
     package let filter: EventFilter
+    /// The levels that the source must have: those of the filter, and that of the alerts.
+    package let neededLevels: Set<String>
     /// Nil: JSON.
     private let text: EventText?
     private let hooks: WatchHooks?
@@ -29,15 +31,17 @@ package final class FeedView: Sendable {
         var liveEpoch: UInt64?
         /// Why the feed was interrupted since it was last up to date.
         var problems = ReportedProblems()
-        /// The levels of the filter that the source lacks; nil until it has named its levels.
+        /// The needed levels that the source lacks; nil until it has named its levels.
         var missingLevels: Set<String>?
     }
 
     package init(
-        filter: EventFilter, text: EventText?, hooks: WatchHooks?, known: EventCursor?, earlierEpoch: UInt64? = nil,
+        filter: EventFilter, alertLevel: String?, text: EventText?, hooks: WatchHooks?, known: EventCursor?,
+        earlierEpoch: UInt64? = nil,
         onError: @escaping @Sendable (any Error) -> Void
     ) {
         (self.filter, self.text, self.hooks, self.known, self.onError) = (filter, text, hooks, known, onError)
+        neededLevels = filter.levels.union(alertLevel.map { [$0] } ?? [])
         state.withLock { $0.earlierEpoch = earlierEpoch }
     }
 
@@ -135,7 +139,7 @@ package final class FeedView: Sendable {
     /// A level that is missing at first is the user's mistake, and ends the watcher. One that is lost later may come back, and the
     /// other levels still work.
     private func check(against levels: [String]) {
-        let missing = filter.levels.subtracting(levels)
+        let missing = neededLevels.subtracting(levels)
         guard let before = state.withLock({ exchange(&$0.missingLevels, with: missing) }) else {
             guard let level = missing.min() else { return }
             state.withLock { $0.isOver = true }

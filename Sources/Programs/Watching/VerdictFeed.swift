@@ -60,13 +60,15 @@ package enum VerdictFeed: Sendable {
         package var printed: EventFilter?
         /// The detectors that can take the place of a single one, because they are in its cluster.
         package var others: [FeedEndpoints] = []
+        /// Whether the levels of the source come before its first event.
+        package var reportsLevels = false
 
         package init() {}
 
         fileprivate func reportOfLevels(to deliver: @escaping @Sendable (Item) -> Void) -> (
             @Sendable ([String]) -> Void
         )? {
-            guard printed?.levels.isEmpty == false else { return nil }
+            guard reportsLevels else { return nil }
             return { deliver(.levels($0)) }
         }
     }

@@ -94,7 +94,9 @@ def test_every_door_refuses_a_level_that_the_detector_lacks(run):
     detector = Detector(run, *LEVELS, "--state=state", endpoints={"http": address})
     other = Detector(run, *LEVELS, name="other")
     control = f"--control={detector.at['control']}"
+    (run.folder / "alerts.yaml").write_text("notify: {exec: 'true'}\nincidents: {level: evict}")
     for line in (
+            f"watch {source(detector)} --notify=alerts.yaml --state=alerts",
             f"watch {source(detector)} --level=evict", f"watch {source(detector)} --level=soon --level=evict --start=now",
             f"watch {source(detector, other)} --level=evict", f"watch {source(detector)} --members --level=evict",
             f"history {control} --level=evict", f"history {control} --level=evict --availability",

@@ -256,13 +256,6 @@ struct WatchCommand: AsyncParsableCommand {
                 takesOnlySuspicions: file != nil && known == nil && start == nil && afterRevision == nil,
                 detector: cluster.cluster ?? Self.place(of: quorum), timeout: timeout)
         }
-        let view = FeedView(
-            filter: filter, text: text, hooks: hooks,
-            known: start == nil && known?.hasGap == false ? known?.cursor : nil, earlierEpoch: known?.cursor.epoch
-        ) { error in
-            first.note(error)
-            report.finish()
-        }
         let feed =
             try cluster.withoutEtcd.map {
                 .journal(
@@ -272,6 +265,13 @@ struct WatchCommand: AsyncParsableCommand {
                     ) { $0 })
             } ?? VerdictFeed(quorum, isVoting: detectors.isVoting, cluster: etcd)
         let notifier = try await WatchNotifier(notify, reading: feed) { report.finish() }
+        let view = FeedView(
+            filter: filter, alertLevel: notifier?.level, text: text, hooks: hooks,
+            known: start == nil && known?.hasGap == false ? known?.cursor : nil, earlierEpoch: known?.cursor.epoch
+        ) { error in
+            first.note(error)
+            report.finish()
+        }
         let subscriber = try subscribe(view, to: feed, after: known, hooks: hooks)
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
@@ -325,6 +325,7 @@ struct WatchCommand: AsyncParsableCommand {
         start.cursor = record?.cursor
         start.revision = afterRevision
         start.printed = view.filter
+        start.reportsLevels = !view.neededLevels.isEmpty
         if record?.cursor != nil, hooks?.followsPauses == true { start.onState = { view.recall($0) } }
         var feed = feed
         let alternatives = cluster.cluster == nil ? try detectors.alternatives(with: keys) : []

@@ -13,6 +13,8 @@ import UnixSignals
 ///
 /// It has its own subscription, so that neither the options of the watcher nor its commands change or delay what it reads.
 final class WatchNotifier: Sendable {
+    /// The setting `incidents.level` at the start.
+    let level: String?
     private let host: SubscriberIncidentHost
     private let notifier: Notifier
     private let subscriber: SubscriberThread
@@ -25,6 +27,7 @@ final class WatchNotifier: Sendable {
     /// - Parameter onEnd: Called if one of its threads ends by an error, which `stop` then throws.
     init?(_ options: NotifyOptions, reading feed: VerdictFeed, onEnd: @escaping @Sendable () -> Void) async throws {
         guard let file = try InvalidConfiguration.reported(options.read) else { return nil }
+        level = file.incidents.level
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let folder = options.state ?? file.state
         lock = try folder.flatMap(Self.lock)
