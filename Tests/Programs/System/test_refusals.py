@@ -187,3 +187,12 @@ def test_status_with_watch_prints_one_object_per_line(run, is_quorum):
     answer = [json.loads(line) for _, line in status.lines][-1]
     nodes = answer["detectors"][0]["nodes"] if is_quorum else answer["nodes"]
     assert [node["node"] for node in nodes] == ["main"]
+
+
+@pytest.mark.parametrize(("target", "status"), [
+    ("'http://127.0.0.1:1/${TOKEN}'", 2), ("{url: 'http://127.0.0.1:1/', headers: {Authorization: 'Bearer ${TOKEN}'}}", 2),
+    ("'http://127.0.0.1:1/$metadata'", 0), ("{node: a, livenessProbe: {exec: {command: [sh, -c, 'test -d ${HOME}']}}}", 0)])
+def test_a_variable_in_a_probe_is_refused_unless_a_shell_replaces_it(run, target, status):
+    (run.folder / "phi.yaml").write_text(f"probe: [{target}]")
+    done = attempt(run, "detect --check-config --config=phi.yaml")
+    assert (done.returncode, "does not replace variables" in done.stderr) == (status, bool(status)), done.stderr

@@ -6,7 +6,7 @@ extension ConfigurationKey {
         "notify",
         ValueCodec(
             parse: { builder, value, path in
-                let variables = value.variablesInReceivers
+                let variables = value.variableReferences.map { ConfigurationProblem($0, RawValue.adviceOnVariables) }
                 guard variables.isEmpty else { return builder.problems += variables }
                 var reader = ReceiverReader(secretsMayBeHidden: builder.secretsMayBeHidden)
                 let receivers = reader.receivers(in: value, after: builder.earlierReceivers)

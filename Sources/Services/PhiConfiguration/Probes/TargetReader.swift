@@ -43,6 +43,9 @@ struct TargetReader {
 
     /// Reads a list of targets, or a text with URLs.
     mutating func readItems(_ value: RawValue?, _ what: String) {
+        for location in value?.variableReferences ?? [] {
+            reader.report(location, "Phi does not replace variables: write the value itself")
+        }
         if let value, value.string?.contains("://") == true { return readURLs(in: value) }
         for item in reader.items(value, what) {
             if item.string != nil {

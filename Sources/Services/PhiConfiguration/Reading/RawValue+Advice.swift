@@ -9,17 +9,17 @@ extension RawValue {
     static let adviceOnTags =
         "tags such as !secret are not supported: \(adviceOnSecrets); put a value that begins with ! in quotes"
 
-    /// A problem for each value of these receivers that refers to a variable. None repeats the value, which may be a secret.
-    var variablesInReceivers: [ConfigurationProblem] {
+    /// Where a value in these receivers or targets refers to a variable. The value itself may be a secret.
+    var variableReferences: [SourceLocation] {
         switch content {
         case .nothing: return []
         case .text(let text):
             let hasVariable = text.contains("${") || text.wholeMatch(of: /\$[A-Z_][A-Z0-9_]*/) != nil
-            return hasVariable ? [ConfigurationProblem(location, Self.adviceOnVariables)] : []
-        case .list(let items): return items.flatMap(\.variablesInReceivers)
+            return hasVariable ? [location] : []
+        case .list(let items): return items.flatMap(\.variableReferences)
         case .mapping(let entries):
             // The shell replaces the variables of a command.
-            return entries.filter { $0.key != "exec" }.flatMap(\.value.variablesInReceivers)
+            return entries.filter { $0.key != "exec" }.flatMap(\.value.variableReferences)
         }
     }
 }
