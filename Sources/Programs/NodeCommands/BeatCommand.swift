@@ -27,7 +27,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
             With --once, the node is a job, as with a URL: the command reports the start of the program, if there is one, and then \
             its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
             unless the program has failed. It tries to report a failure for up to two minutes. \
-            If --schedule, --timezone, --every, --grace, --max-duration, or --label is invalid, \
+            If a time, a schedule, a zone, or a label is invalid, \
             the command says so, runs and reports the program without that option, and exits with status 64 in place of 0. \
             An option that is given twice, or a misspelt variable, does not cost the run either.
 
@@ -88,14 +88,16 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         help: ArgumentHelp("Run this shell command as the program.", valueName: "command"))
     var command: String?
     @Option(
-        name: .customLong("for"), help: ArgumentHelp("Stop after this time, with a goodbye.", valueName: "duration"),
-        transform: Parsing.duration)
-    var time: Duration?
+        name: .customLong("for"), help: ArgumentHelp("Stop after this time, with a goodbye.", valueName: "duration"))
+    var timeText: String?
+    var time: Duration? { try? timeText.map(Parsing.duration) }
     @Option(
+        name: .customLong("stop-timeout"),
         help: ArgumentHelp(
             "Send SIGKILL to the program's processes if they still run this long after a stop, or after the program's end (default: no limit).",
-            valueName: "duration"), transform: Parsing.duration)
-    var stopTimeout: Duration?
+            valueName: "duration"))
+    var stopTimeoutText: String?
+    var stopTimeout: Duration? { try? stopTimeoutText.map(Parsing.duration) }
     @OptionGroup(title: "Jobs, with --once") var job: JobArguments
     @OptionGroup(title: "Security") var keys: KeyOptions
     @Argument(
@@ -118,15 +120,14 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         if once, lines { throw ValidationError("--once cannot be combined with --lines: leave one of them out") }
         if !once, let option = job.firstGiven { throw ValidationError("\(option) needs --once") }
         try validateProgram()
-        guard lines || pattern == nil else { throw ValidationError("--pattern needs --lines") }
         _ = try Parsing.explained {
-            _ = try LinePattern(pattern)
+            if lines { _ = try LinePattern(pattern) }
             return try identity
         }
         if !once, let problem = descriptionProblems.first { throw ValidationError(problem) }
     }
 
-    /// What is wrong with the times and the labels. For a job, that must not cost the run.
+    /// What is wrong with the options that a node can do without. For a job, that must not cost the run.
     private var descriptionProblems: [String] {
         var problems: [String] = []
         func check<Value>(_ text: String, of option: String, _ parse: (String) throws -> Value) {
@@ -135,12 +136,18 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
             }
         }
         if let everyText { check(everyText, of: "--every <duration>", Parsing.duration) }
+        if let timeText { check(timeText, of: "--for <duration>", Parsing.duration) }
+        if let stopTimeoutText { check(stopTimeoutText, of: "--stop-timeout <duration>", Parsing.duration) }
         for text in labelTexts { check(text, of: "--label <name=value>", Parsing.label) }
         if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
             problems.append("--every is longer than a year: leave it out, and detectors learn the interval")
         }
-        if once, program == nil, time != nil {
-            problems.append("--for has no effect with --once and without a program: name the program after --")
+        if !lines, pattern != nil { problems.append("--pattern needs --lines") }
+        let aboutProgram = [
+            ("--send-output", job.sendOutput), ("--stop-timeout", stopTimeout != nil), ("--for", once && time != nil),
+        ]
+        for (option, isGiven) in aboutProgram where isGiven && program == nil {
+            problems.append("\(option) needs a program: name it after --, or use --while")
         }
         do { _ = try announcement } catch { problems.append("\(error)") }
         return problems + label.conflicts
@@ -153,12 +160,6 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         if !arguments.isEmpty, lines || command != nil {
             throw ValidationError(
                 "a program after -- cannot be combined with \(lines ? "--lines" : "--while"): leave one of them out")
-        }
-        if job.sendOutput, program == nil {
-            throw ValidationError("--send-output needs a program: name it after --, or use --while")
-        }
-        if stopTimeout != nil, program == nil {
-            throw ValidationError("--stop-timeout needs a program: name it after --, or use --while")
         }
     }
     private var program: Program? {
@@ -238,7 +239,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         var options = job.options(problems: &problems)
         for problem in problems { Console.error("\(problem) (the run counts without this option)") }
         if program != nil { options.runID = String(UInt64.random(in: 0 ... .max), radix: 16) }
-        let output = job.sendOutput ? try OutputTail() : nil
+        let output = job.sendOutput && program != nil ? try OutputTail() : nil
         defer { output?.waitUntilPassedOn() }
         func ping(_ report: Ping.Report, reason: String? = nil, output: String = "") -> Ping {
             var ping = Ping(report, of: node, interval: every?.nanoseconds ?? 0, reason: reason, output: output)

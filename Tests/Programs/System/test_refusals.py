@@ -78,7 +78,8 @@ def test_no_refusal_costs_the_run_of_a_job(run, program):
     cases = [
         ("--every=1h --every=2h -- touch ran", {}, 64), ("--label=a=1 --label=a=2 -- touch ran", {}, 64), ("--every=2y -- touch ran", {}, 64),
         ("-- touch ran", {"PHI_HEARTBEAT": "x"}, 64), ("--for=1h", {}, 64), ("--every=1h --schedule=@daily -- touch ran", {}, 0),
-        ("--grace=1h --grace=2h -- false", {}, 1)]
+        ("--for=5x -- touch ran", {}, 64), ("--stop-timeout=0s -- touch ran", {}, 64), ("--pattern=( -- touch ran", {}, 64),
+        ("--send-output", {}, 64), ("--stop-timeout=3s", {}, 64), ("--grace=1h --grace=2h -- false", {}, 1)]
     for number, (options, variables, status) in enumerate(cases):
         (run.folder / "ran").unlink(missing_ok=True)
         job = run.start(*beat, "--once", f"--to={detector.at['heartbeats']}", f"--node=jobs/{number}", *options.split(), env=run.environment | variables)
