@@ -86,7 +86,7 @@ package struct InvitationFile: Sendable {
         guard text.utf8.count <= Self.maxSize else {
             throw InvalidInvitation("\(path) has too many invitations: join with one that covers all of their nodes")
         }
-        // A private file stays private: as root, the programs of version 0.5 refuse one that a group can read.
+        // A file that its owner has made private stays private.
         let isShared = FileStatus(of: path).map { $0.permissions & 0o040 != 0 } ?? true
         try replaceFile(at: path, with: text, permissions: 0o600)
         if let readers, chown(path, 0, readers) == 0, isShared { chmod(path, 0o640) }

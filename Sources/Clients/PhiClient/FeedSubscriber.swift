@@ -86,7 +86,7 @@ package struct FeedSubscriber: ~Copyable {
     ///   - others: The other detectors of a cluster. After a change of the detector, a gap and the state follow.
     ///   - cursor: Where an earlier subscriber ended. If the detector has that log, `start` does not apply.
     ///   - topics: Nil for all events.
-    ///   - states: What the detector is asked for. Other transitions may arrive too, such as from an older detector.
+    ///   - states: What the detector is asked for. Other transitions may arrive too, because topics have no states.
     ///   - startsOver: Whether the last event of each node follows a gap, and not only those that the gap changed.
     ///   - waitsForLevels: Whether `levels` is known before the first event is delivered.
     ///   - wakeUp: A signal on it ends a waiting `next`.

@@ -1,6 +1,5 @@
 /// How a relay or a prober says that it passes on the heartbeats of others: by a property in the handshake of its connection.
 ///
-/// Detectors before version 0.9 ignore the property, whereas they would count a new kind of frame as malformed.
 package enum CarrierDeclaration: String, Sendable {
     case relay, prober
 

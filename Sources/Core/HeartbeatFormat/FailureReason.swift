@@ -7,7 +7,7 @@ package struct FailureReason: Hashable, Sendable {
     package let node: NodeIdentity
     /// Without control characters.
     package let text: String
-    /// Before a goodbye: the time within which the node will be back. Older detectors ignore it, and see a plain goodbye.
+    /// Before a goodbye: the time within which the node will be back.
     package var backWithin: Duration?
     /// What a prober checks, such as a URL.
     package private(set) var target: String?
@@ -56,7 +56,7 @@ package struct FailureReason: Hashable, Sendable {
         return onlyNamesTarget ? nil : copy
     }
 
-    /// Only says what is probed. A detector before version 0.7 takes the target for a reason, until the next heartbeat or error.
+    /// Only says what is probed.
     package init(naming target: String, of node: NodeIdentity) {
         self.init(Self.fitted(target), of: node)
         self.target = text

@@ -58,7 +58,7 @@ package struct Ping: Hashable, Sendable {
         return heartbeat
     }
 
-    /// The output of a failure, in pieces that fit beside any name. To an older detector, each is a reason that the real one replaces.
+    /// The output of a failure, in pieces that fit beside any name.
     private var outputFrames: [[UInt8]] {
         guard let reason, !reason.text.hasSuffix(output) else { return [] }
         var pieces = [""]

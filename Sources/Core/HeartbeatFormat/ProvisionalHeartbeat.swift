@@ -3,7 +3,7 @@ import PhiBasics
 /// A heartbeat that continues trust in a probed target, and never ends a suspicion.
 ///
 /// A target may answer without passing its probe. If its prober has just started, or the probes before got no answer, only the
-/// detector knows whether the target is suspected. This heartbeat travels in a `FailureReason`, where older detectors ignore it.
+/// detector knows whether the target is suspected. This heartbeat travels in a `FailureReason`.
 package struct ProvisionalHeartbeat: Hashable, Sendable {
     package let heartbeat: Heartbeat
     /// So many may count in a row. Without a limit, a prober that keeps restarting would keep a failed target trusted.

@@ -80,7 +80,7 @@ extension SharedJob: BinaryCodable {
         isSuspected = try reader.bool()
     }
 
-    /// The older detectors of a cluster would refuse a later layout. This one lacks only the identifiers of finished runs.
+    /// The checkpoints in etcd have this layout, and do not name it. It lacks only the identifiers of finished runs.
     package static let layout = JobLayout.runs
 
     /// In the layout `SharedJob.layout`.

@@ -8,7 +8,6 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         case whatIf = "what-if"
         case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait, suggest
         case members
-        /// It is no field of `pause`, because an older detector would ignore that field, and stop suspecting the nodes.
         case pauseAlerts = "pause-alerts"
     }
     /// The fields of `pause` that say what kind of pause it is.

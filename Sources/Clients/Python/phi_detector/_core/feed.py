@@ -191,7 +191,7 @@ class Feed:
             self.lag.note_end(page.through, self._last_look)
 
     def _is_wanted(self, data: JSONObject) -> bool:
-        """An older detector ignores the states of a request, and topics have none."""
+        """Topics have no states, so other transitions arrive too."""
         if self._group not in (None, data.get("group")):
             return False
         return not self._states or data.get("kind") != "transition" or data.get("from") in self._states or data.get("to") in self._states
