@@ -1,5 +1,4 @@
 /// How a relay or a prober says that it passes on the heartbeats of others: by a property in the handshake of its connection.
-///
 package enum CarrierDeclaration: String, Sendable {
     case relay, prober
 

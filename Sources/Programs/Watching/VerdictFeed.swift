@@ -40,7 +40,7 @@ package enum VerdictFeed: Sendable {
         case silentCarriers([Carrier])
         /// The levels and the id of a cluster. They come before its events.
         case definition(levels: [String], id: String)
-        /// The levels of a detector or a quorum, sorted by name, if `Start.printed` names any. They come before the first
+        /// The levels of a detector or a quorum, sorted by name, if `Start.reportsLevels` is set. They come before the first
         /// transition, and then again and again.
         case levels([String])
     }
