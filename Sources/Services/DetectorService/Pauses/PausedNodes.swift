@@ -63,7 +63,8 @@ struct PausedNodes {
     private var queue: (heartbeats: QueuedHeartbeats, nodes: Set<NodeKey>)?
     /// By group, the number of nodes that would be away without a hold.
     private var heldCounts: [String: Int] = [:]
-    private var changes: [(node: NodeIdentity, absence: Absence?)] = []
+    /// Only the last change of each node counts. An earlier one would be published after the events that have outdated it.
+    private var changes: [NodeIdentity: Absence?] = [:]
 
     /// Follows the nodes whose pauses the detector has restored.
     init(of detector: Detector, at now: Instant) {
@@ -83,14 +84,13 @@ struct PausedNodes {
 
     /// The changes since the last call. The absence is nil once the node's verdicts say all.
     mutating func dequeueChanges() -> [(node: NodeIdentity, absence: Absence?)] {
-        changes.isEmpty ? [] : exchange(&changes, with: [])
+        changes.isEmpty ? [] : exchange(&changes, with: [:]).sortedByName().map { ($0.key, $0.value) }
     }
 
     // MARK: What can happen
 
     /// - Parameter away: By node, the number of levels at which an earlier run has found it away.
     mutating func restore(_ away: [NodeIdentity: Int], in detector: Detector) {
-        changes.removeAll { away[$0.node] != nil }
         for (node, levels) in away.sortedByName() { restore(node, awayAt: levels, in: detector.inspector) }
     }
 
@@ -99,7 +99,7 @@ struct PausedNodes {
         let silence = detector.unsparedSilence(of: key, at: receivedUntil)
         let absence = Absence(timeouts: silence?.levels.prefix(levels).map(\.timeout) ?? [])
         entries[key] = Entry(node: node, absence: absence, resumedAt: silence?.isPaused == true ? nil : receivedUntil)
-        changes.append((node, absence))
+        changes[node] = absence
         schedule(key, at: receivedUntil)
     }
 
@@ -166,7 +166,7 @@ struct PausedNodes {
         absence.isHeard = silence.lastHeard != nil && absence.levels == 0 && entry.heldUntil == nil
         // Subscribers may have got the life that this heartbeat has begun, so they must learn of its end too.
         if isNewSilence, absence.levels > 0 { entry.absence = nil }
-        if exchange(&entry.absence, with: absence) != absence { changes.append((entry.node, absence)) }
+        if exchange(&entry.absence, with: absence) != absence { changes[entry.node] = absence }
         store(entry, for: key)
 
         let nextDeadline = deadlines.dropFirst(absence.levels).first { $0 > now } ?? .never
@@ -194,7 +194,7 @@ struct PausedNodes {
 
     private mutating func store(_ entry: Entry?, for key: NodeKey) {
         guard let former = exchange(&entries[key], with: entry) else { return }
-        if entry == nil { changes.append((former.node, nil)) }
+        if entry == nil { changes.updateValue(nil, forKey: former.node) }
         let isHeld = entry?.heldUntil != nil
         guard isHeld != (former.heldUntil != nil) else { return }
         let count = heldCounts[former.node.group, default: 0] + (isHeld ? 1 : -1)
