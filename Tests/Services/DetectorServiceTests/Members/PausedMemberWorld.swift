@@ -212,7 +212,8 @@ struct PausedMemberWorld {
         if worker.lastHeard < now { workers[index].isHeardSinceLoss = false }
         let isPaused = service.isPaused(worker.identity)
         if isPaused { lossesInPauses += 1 }
-        guard !worker.isKilled else { return }
+        // A closed connection is that of a killed life, even if its successor has started.
+        guard !worker.isKilled, worker.closedAt == nil else { return }
         try require(now >= worker.endOfOwnPause, "\(worker.identity) is lost in its own pause")
         try require(now - worker.lastHeard >= worker.timeout, "\(worker.identity) is lost before its timeout")
         let isLostToCut = isPaused && protected.contains(worker.identity.name)
