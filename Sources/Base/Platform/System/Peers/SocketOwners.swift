@@ -5,8 +5,9 @@ import Synchronization
 /// For TCP, that is one look-up in the kernel's hash table of connections (sock_diag(7)), whatever their number. The socket for
 /// these questions is opened once, so that they also work when no more files can be opened.
 package final class SocketOwners: Sendable {
+    private static let netlinkProtocol: Int32 = 4  // NETLINK_SOCK_DIAG
     private let netlink = Mutex(
-        socket(AF_NETLINK, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 4 /* NETLINK_SOCK_DIAG */))
+        socket(AF_NETLINK, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), SocketOwners.netlinkProtocol))
 
     package init() {}
     deinit { netlink.withLock { _ = close($0) } }
