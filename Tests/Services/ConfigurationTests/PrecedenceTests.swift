@@ -170,9 +170,9 @@ import Testing
         let names =
             services.flatMap { service in ofService.map { "\(service)_\($0)" } }
             + others.split(separator: " ").map { "PHI_\($0)" }
-        var environment = Dictionary(uniqueKeysWithValues: names.map { ($0, "tcp://10.0.0.1:7700") })
-        environment["PHI_NOTIFI"] = ""
-        #expect(try read(environment: environment).configuration.notify == [])
+        var variables = Dictionary(uniqueKeysWithValues: names.map { ($0, "tcp://10.0.0.1:7700") })
+        variables["PHI_NOTIFI"] = ""
+        #expect(try read(environment: variables).configuration.notify == [])
     }
 
     @Test func `warns about an on_close in which a living node cannot connect again`() throws {
