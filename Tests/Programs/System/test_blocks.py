@@ -54,6 +54,14 @@ def alertmanager(text, folder, _):
     check("amtool", "check-config", save(folder, text))
 
 
+def scrape_job(text, folder, request):
+    prometheus(json.dumps({"scrape_configs": [{"job_name": "phi", **yaml.safe_load(text)}]}), folder, request)
+
+
+def receiver(text, folder, request):
+    alertmanager(json.dumps({"route": {"receiver": "phi"}, "receivers": [{"name": "phi", **yaml.safe_load(text)}]}), folder, request)
+
+
 def compose(text, folder, _):
     check("check-jsonschema", "--builtin-schema", "vendor.compose-spec", save(folder, text, "compose.yaml"))
 
@@ -132,7 +140,9 @@ def checker(block):
         return service_monitor
     if isinstance(first.get("groups"), list):
         return rules
-    marks = {"apiVersion": kubernetes, "services": compose, "route": alertmanager, "scrape_configs": prometheus, "alerting": prometheus}
+    marks = {
+        "apiVersion": kubernetes, "services": compose, "route": alertmanager, "scrape_configs": prometheus, "alerting": prometheus,
+        "authorization": scrape_job, "webhook_configs": receiver}
     return next((marks[key] for key in first if key in marks), None if set(first) <= PHI_KEYS else unknown)
 
 

@@ -16,7 +16,7 @@ extension SystemTests {
                     "detector-started", "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up",
                     "feed-behind", "feed-caught-up",
                     "clock-step", "reloaded", "set", "unset", "incident-opened", "incident-changed", "incident-closed",
-                    "host-answers", "host-silent",
+                    "host-answers", "host-silent", "away", "back",
                 ]
                 if let code = object["code"] as? String, own.contains(code) { return nil }
                 for key in ["epoch", "sequence", "prev", "published_late_seconds"] { object[key] = nil }

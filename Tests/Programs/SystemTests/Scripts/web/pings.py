@@ -256,9 +256,9 @@ def schedules(run):
         assert "-12-31T18:00:00" in job["due"] and job["margin_seconds"] == 3600 and job["timezone"] == "Asia/Tokyo", job
     site.wait("wrong", to="learning")
     site.program.line("invalid-job-options")
-    control = ["--control", site.at["control"], "--timeout=60s"]
+    control = ["--control", site.at["control"]]
     assert "a due time and a grace time" in run.output("tune", *control)
-    for options in [], ["--what-if=timeout=2x"]:
+    for options in [], ["--what-if=timeout=2x", "--timeout=60s"]:
         assert 'it runs at "0 3 1 jan *" (Asia/Tokyo)' in run.output("tune", "--node=jobs/url", *options, *control)
 
 
