@@ -1,5 +1,3 @@
-import PhiBasics
-
 /// What a person should know about a target, although its probes may succeed. A prober sends it in the labels of a `FailureReason`.
 package struct ProbeRemarks: Hashable, Sendable {
     package enum DNSTrouble: String, Sendable {
@@ -9,31 +7,21 @@ package struct ProbeRemarks: Hashable, Sendable {
         case outage
     }
 
-    /// Which redirect the probes do not follow, such as `status 302 leads to another host, login.example.org`.
-    package private(set) var redirect: String?
     package var dns: DNSTrouble?
     /// Whether it is a URL without a stated name, and another such URL has the same host and port.
     package var sharesHost = false
-
-    private static let maxRedirectBytes = 120
 
     package init() {}
 
     package var isEmpty: Bool { self == ProbeRemarks() }
 
-    package mutating func note(redirect text: String?) {
-        redirect = text?.escapingControls.prefix(bytes: Self.maxRedirectBytes)
-    }
-
     init(labels: [String: String]) {
-        note(redirect: labels["redirect"])
         dns = labels["dns"].flatMap(DNSTrouble.init)
         sharesHost = labels["shares_host"] == "true"
     }
 
     var labels: [String: String] {
         var labels: [String: String] = [:]
-        labels["redirect"] = redirect
         labels["dns"] = dns?.rawValue
         labels["shares_host"] = sharesHost ? "true" : nil
         return labels

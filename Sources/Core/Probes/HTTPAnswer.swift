@@ -46,8 +46,8 @@ package struct HTTPAnswer: Sendable {
         case .failure(let reason): return .end(.failure(reason))
         case .success(let warning):
             let outcome = body.outcome(warning: warning)
-            let isQuiet = check.redirects == .withinSite(warns: false)
-            return .end(outcome.isSuccess && isQuiet ? .success() : outcome)
+            // Kubelet warns of a redirect that it does not follow. For a URL, the user has asked for that.
+            return .end(outcome.isSuccess && request.probe.isOfURL ? .success() : outcome)
         }
     }
 

@@ -2,23 +2,14 @@
 package enum RedirectRule: Hashable, Sendable {
     /// Those within the host that it asked first, as kubelet does. Source: Kubernetes, pkg/probe/http/http.go.
     case withinHost
-    /// Also those between names that differ only by `www.`. `warns` says whether any other redirect gets a warning.
-    case withinSite(warns: Bool)
+    /// The same for a URL with `follow_redirects: false`. It sends no secret to another port.
+    case stopAtOtherHost
+    /// Those that a browser follows, to any host. A status that the user has listed is the answer itself.
+    case asVisitor
+    /// Those of any status from 300 to 399, as curl does, even if the user has listed it.
     case all
 
-    func follows(from first: String, to other: String) -> Bool {
-        switch self {
-        case .withinHost: first.lowercased() == other.lowercased()
-        case .withinSite: Self.site(of: first) == Self.site(of: other)
-        case .all: true
-        }
-    }
-
-    /// A dot at the end of a name only says that the name is complete.
-    private static func site(of host: String) -> Substring {
-        let name = host.lowercased().trimmingPrefix("www.")
-        return name.hasSuffix(".") ? name.dropLast() : name
-    }
+    var leavesHost: Bool { self == .asVisitor || self == .all }
 }
 
 /// Where the header `Location` leads.
@@ -78,14 +69,14 @@ package enum HTTPOutcome: Hashable, Sendable {
             return
         }
         switch location {
-        case .url(let url) where check.redirects.follows(from: host, to: url.host):
+        case .url(let url) where check.redirects.leavesHost || url.host == host.lowercased():
             self = Self.following(url, status: status, after: redirects)
         case .url(let url):
             let reason = "status \(status) leads to another host, \(url.host)"
             self = isAccepted ? .success(warning: reason) : .failure(reason)
         case .invalid:
             let reason = "status \(status) leads to no valid URL"
-            self = isAccepted && check.redirects != .all ? .success(warning: reason) : .failure(reason)
+            self = isAccepted && !check.redirects.leavesHost ? .success(warning: reason) : .failure(reason)
         }
     }
 
@@ -99,8 +90,7 @@ package enum HTTPOutcome: Hashable, Sendable {
 }
 
 extension HTTPCheck {
-    /// Whether an answer with this status and a location is a redirect. A status that the user has listed is the answer itself.
-    /// But a probe that follows all redirects does as curl does.
+    /// Whether an answer with this status and a location is a redirect.
     fileprivate func isRedirect(_ status: Int) -> Bool {
         if redirects == .all { return (300..<400).contains(status) }
         return [301, 302, 303, 307, 308].contains(status) && statuses?.contains(status) != true

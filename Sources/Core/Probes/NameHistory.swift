@@ -131,11 +131,11 @@ extension ProbePlan {
 }
 
 extension ProbeTarget {
-    /// The second one has the path, but not the query, which may hold a password.
+    /// The second one has the path, but no part that may be a secret.
     fileprivate var candidateNames: [String] {
         let (kind, detail) =
             switch probe.check {
-            case .http(let check): (check.isSecure ? "https" : "http", check.path.prefix { $0 != "?" && $0 != "#" })
+            case .http(let check): (check.isSecure ? "https" : "http", check.shownPath.prefix { $0 != "#" })
             case .tcp: ("tcp", "")
             case .grpc(let check): ("grpc", check.service[...])
             case .exec: ("exec", "")
@@ -196,8 +196,8 @@ extension RedirectRule {
     package var notation: String? {
         switch self {
         case .all: "true"
-        case .withinSite(warns: false): "false"
-        case .withinSite(warns: true), .withinHost: nil
+        case .stopAtOtherHost: "false"
+        case .asVisitor, .withinHost: nil
         }
     }
 }

@@ -108,13 +108,13 @@ package struct ProbeTarget: Hashable, Sendable {
         (self.identity, self.host, self.probe) = (identity, host, probe)
     }
 
-    /// What is probed, for people. It has no login, query, or arguments, which may hold secrets. Nil if nothing is probed.
+    /// What is probed, for people. It has no login, long segment of a path, query, or arguments, which may hold secrets. Nil if nothing is probed.
     package var location: String? { location(of: probe.check) }
 
     func location(of check: Probe.Check) -> String? {
         let server = "\(host(of: check)?.inURL ?? ""):\(check.port ?? 0)"
         return switch check {
-        case .http(let check): "\(check.isSecure ? "https" : "http")://\(server)\(check.path.prefix { $0 != "?" })"
+        case .http(let check): "\(check.isSecure ? "https" : "http")://\(server)\(check.shownPath)"
         case .tcp: "tcp://\(server)"
         case .grpc: "grpc://\(server)"
         case .exec(let arguments): arguments.first.map { "the command \($0)" }

@@ -3,7 +3,7 @@ import PhiHeartbeatFormat
 
 extension ProbeTarget {
     /// Reads a target such as `http://10.0.0.5:8080/healthz` or `tcp://db-1:5432`. Its name is the host and port.
-    /// Its probe waits as long as for a web site, and verifies no certificate.
+    /// Its probe judges a site as a visitor does: it waits as long, follows redirects, and verifies certificates.
     /// - Throws: `InvalidTarget`, or `InvalidName` if the group is no valid name.
     package init(url: String, group: String) throws {
         guard let colon = url.firstRange(of: "://") else { throw InvalidTarget(url: url, reason: "it has no scheme") }
@@ -45,12 +45,12 @@ extension ProbeTarget {
         probe.timeout = Probe.timeoutOfURL
     }
 
-    /// What a check asks, for people. It leaves out what may be secret: user, password, query, headers, and arguments.
+    /// What a check asks, for people. It leaves out what may be secret: user, password, long segments of a path, query, headers, and arguments.
     package func description(of check: Probe.Check) -> String {
         let place = "\((host(of: check) ?? host).hidingPassword.inURL):\(check.port ?? 0)"
         let text =
             switch check {
-            case .http(let check): String(check.url(at: (check.host ?? host).hidingPassword).prefix { $0 != "?" })
+            case .http(let check): check.url(at: (check.host ?? host).hidingPassword, path: check.shownPath)
             case .tcp: "tcp://\(place)"
             case .grpc(let check): "grpc://\(place)\(check.service.isEmpty ? "" : "/")\(check.service)"
             case .exec(let arguments): "exec \(Self.program(in: arguments).hidingPassword)"
@@ -75,7 +75,9 @@ extension Probe.Check {
         default:
             var request = HTTPCheck(port: port)
             (request.isSecure, request.path) = (scheme == "https", path.hasPrefix("/") ? String(path) : "/" + path)
-            request.redirects = .withinSite(warns: true)
+            request.redirects = .asVisitor
+            // Also for HTTP, because a redirect may lead to HTTPS.
+            request.verifies = true
             request.credentials = login.map { login in
                 let user = login.prefix { $0 != ":" }
                 return .init(user: user.percentDecoded, password: login[user.endIndex...].dropFirst().percentDecoded)
@@ -99,7 +101,12 @@ extension HTTPCheck {
     }
 
     /// Without the credentials. As in kubelet, the path is percent-encoded where it is not yet.
-    package func url(at host: String) -> String {
+    package func url(at host: String) -> String { url(at: host, path: path) }
+
+    /// The path without what may be a secret.
+    var shownPath: String { path.prefix { $0 != "?" }.hidingLongSegments }
+
+    fileprivate func url(at host: String, path: String) -> String {
         "\(isSecure ? "https" : "http")://\(host.inURL):\(port)\(path.hasPrefix("/") ? "" : "/")"
             + path.percentEncoded(keeping: "!#$%&'()*+,-./:;=?@[]_~")
     }
@@ -114,7 +121,7 @@ extension String {
         !isEmpty && !contains { "@/#?".contains($0) || $0.isWhitespace } && count { $0 == ":" } != 1
     }
 
-    /// A URL, however malformed, with `***` for all that may be a user and password, and for its query.
+    /// A URL, however malformed, with `***` for all that may be a user and password, for long segments of its path, and for its query.
     package var hidingPassword: String {
         let scheme = prefix { $0.isASCII && $0.isLetter }
         let start = self[scheme.endIndex...].hasPrefix("://") ? scheme + "://" : ""
@@ -124,11 +131,22 @@ extension String {
             rest = rest[..<at].contains("?") ? "***" : "***" + rest[at...]
         }
         if let query = rest.firstIndex(of: "?") { rest = rest[...query] + "***" }
-        return String(start + rest)
+        let path = rest.drop { $0 != "/" && $0 != "?" }.prefix { $0 != "?" }
+        guard !start.isEmpty else { return String(rest) }
+        return "\(start)\(rest[..<path.startIndex])\(path.hidingLongSegments)\(rest[path.endIndex...])"
     }
 }
 
 extension Substring {
+    /// The shortest segment of a path that Phi takes for a token. `health` and `readiness` are shorter.
+    private static let minSecretLength = 16
+
+    /// A path with `***` for each segment that may be a token, as in `/botTOKEN/getMe`.
+    fileprivate var hidingLongSegments: String {
+        split(separator: "/", omittingEmptySubsequences: false)
+            .map { $0.count >= Self.minSecretLength ? "***" : $0 }.joined(separator: "/")
+    }
+
     /// A '%' without two hexadecimal digits stands for itself.
     var percentDecoded: String { String(decoding: PercentDecoded(Array(utf8)).bytes, as: UTF8.self) }
 }

@@ -133,11 +133,6 @@ struct ProbedNode: Sendable {
     mutating func conclude(_ index: Int, with last: ProbeOutcome, at now: Int64, into actions: inout [ProberAction]) {
         let attempt = running.attempts[index]
         let outcome = attempt.redirect == nil ? last : last.afterRedirect(to: otherHost(of: index))
-        if case .success(let warning) = outcome, target.probe.isOfURL {
-            var new = remarks
-            new.note(redirect: warning)
-            note(new, into: &actions)
-        }
         record(outcome, of: attempt, into: &actions)
         let counting = running.end(index, with: outcome)
         guard !attempt.isOvertaken else { return }

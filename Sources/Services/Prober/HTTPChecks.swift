@@ -71,9 +71,17 @@ final class HTTPChecks {
             if request.probe.isOfURL { Self.actAsBrowser(in: transfer) }
             if request.redirect.map({ check.sendsSecrets(to: $0.url, from: request.host) }) ?? true {
                 Self.addSecrets(of: check, to: transfer)
+            } else {
+                phi_curl_set_pointer(transfer.easy, CURLOPT_HTTPHEADER, transfer.list(of: Self.headersAtOtherSite))
             }
         }
     }
+
+    /// What a browser sends when a link leads to another site (W3C, “Fetch Metadata Request Headers”). A detector refuses such a
+    /// request, so a probed site cannot send pings by a redirect, with the rights of the prober's user.
+    private static let headersAtOtherSite = [
+        "Sec-Fetch-Site: cross-site", "Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: document",
+    ]
 
     private static func actAsBrowser(in transfer: ProbeTransfer) {
         // An empty text stands for all encodings that libcurl can decode, and enables cookies without reading a file.

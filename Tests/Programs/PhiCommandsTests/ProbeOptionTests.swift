@@ -15,11 +15,9 @@ struct `The options of a prober` {
             ])
     }
 
-    @Test func `keep one second with --fixed, and say that they verify no certificate`() throws {
+    @Test func `keep one second with --fixed`() throws {
         let command = try ProbeCommand.parse(["--fixed", "https://h/"])
         #expect(try command.targets.read().plan.targets.first?.probe.timeout == .seconds(1))
-        #expect(command.targets.warning?.contains("not verified") == true)
-        #expect(try ProbeCommand.parse(["http://h/"]).targets.warning == nil)
     }
 
     @Test(arguments: [

@@ -28,6 +28,8 @@ struct ProbeTargetOptions: ParsableArguments {
         help: ArgumentHelp("Time between probes of the URLs (default 1s).", valueName: "duration"),
         transform: Parsing.duration)
     var every: Duration?
+    @Flag(help: "Accept any certificate from the URLs, as 'verify: false' does in a file.")
+    var noVerify = false
     @Flag(help: "Suspect a target after 'failureThreshold' failures in a row, as kubelet does.")
     var fixed = false
 
@@ -48,6 +50,9 @@ struct ProbeTargetOptions: ParsableArguments {
         guard !urls.isEmpty || every == nil else {
             throw ValidationError("--every needs URLs: write 'every' or 'periodSeconds' into the file")
         }
+        guard !urls.isEmpty || !noVerify else {
+            throw ValidationError("--no-verify needs URLs: write 'verify: false' into the file")
+        }
         _ = try Parsing.explained { try targetsOfURLs }
     }
 
@@ -67,18 +72,16 @@ struct ProbeTargetOptions: ParsableArguments {
         return targets
     }
 
-    /// What users of these options may not expect; nil if there is nothing.
-    var warning: String? {
-        guard urls.contains(where: { $0.lowercased().hasPrefix("https://") }) else { return nil }
-        return "certificates of these URLs are not verified: to verify them, list the URLs in a file, and use --file"
-    }
-
     private var targetsOfURLs: [ProbeTarget] {
         get throws {
             try urls.map { url in
                 var target = try ProbeTarget(url: url, group: group ?? "probes")
                 target.probe.period = every ?? .seconds(1)
                 if fixed { target.probe.timeout = min(.seconds(1), target.probe.period) }
+                if noVerify, case .http(var check) = target.probe.check {
+                    check.verifies = false
+                    target.probe.check = .http(check)
+                }
                 return target
             }
         }

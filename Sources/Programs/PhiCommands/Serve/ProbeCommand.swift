@@ -46,7 +46,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     func run() async throws {
         let file = try InvalidConfiguration.reported(targets.read)
-        let warnings = file.warnings + file.plan.sentencesAboutNames + [targets.warning].compactMap(\.self)
+        let warnings = file.warnings + file.plan.sentencesAboutNames
         if check {
             for warning in warnings { Console.note("phi: \(warning)") }
             for line in file.plan.table { Console.print(line) }

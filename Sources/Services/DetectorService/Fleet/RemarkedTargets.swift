@@ -58,7 +58,6 @@ struct RemarkedTargets: Sendable {
         hasChanged = false
         nextExpiry = now + .seconds(30)
         var warnings = ProbeWarnings()
-        warnings.doubts = sentencesAboutRedirects
         if let names = list(where: { $0.dns == .oldAddress }) {
             warnings.doubts.append("DNS gives no address for \(names): the old addresses are probed for a minute")
         }
@@ -70,19 +69,6 @@ struct RemarkedTargets: Sendable {
             "DNS resolves no name for the prober, so it goes on with the old addresses of \($0)"
         }
         return warnings
-    }
-
-    private var sentencesAboutRedirects: [String] {
-        let (first, count) = firstNodes { $0.redirect != nil }
-        var sentences = first.map { node in
-            "the target \(node) is not really probed, because its redirect is not followed: "
-                + "\(entries[node]?.remarks.redirect ?? ""). List the final URL, or set follow_redirects to true or false"
-        }
-        if count > first.count {
-            sentences.append(
-                "the prober's log names \(counted(count - first.count, "more target")) with such a redirect")
-        }
-        return sentences
     }
 
     /// Nil if no target has such a remark.

@@ -60,14 +60,13 @@ extension ProbeReader {
         return nil
     }
 
-    /// A redirect may lead from HTTP to HTTPS, so both verify certificates.
     private mutating func completing(_ plain: HTTPCheck, from item: RawValue) -> HTTPCheck {
         var check = plain
-        check.verifies = flag(item["verify"], "\"verify\"") ?? true
+        check.verifies = flag(item["verify"], "\"verify\"") ?? plain.verifies
         check.headers = headers(item["headers"])
         check.statuses = statuses(item["status"])?.sorted()
         if let follows = flag(item["follow_redirects"], "\"follow_redirects\"") {
-            check.redirects = follows ? .all : .withinSite(warns: false)
+            check.redirects = follows ? .all : .stopAtOtherHost
         }
         check.expect = text(item["expect"], "\"expect\"") ?? ""
         if check.expect.utf8.count > Self.maxExpectedBytes {

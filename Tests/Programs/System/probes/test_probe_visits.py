@@ -165,22 +165,38 @@ def test_an_answer_without_an_end_is_decided_and_no_cookie_outlasts_its_probe(ru
     assert set(cookies) == {None}
 
 
-@pytest.mark.parametrize("is_separate", [False, True])
-def test_status_warns_of_a_redirect_that_is_not_followed(run, is_separate):
-    site = Site(run, lambda _: (302, [("Location", "http://127.0.0.2:1/login")], b""))
-    targets = [{"node": "plain", "url": site.url, "every": "200ms"}, {"node": "quiet", "url": site.url, "every": "200ms", "follow_redirects": False}]
-    detector = ProbingDetector(run, [] if is_separate else targets)
-    if is_separate:
-        (run.folder / "probes.yaml").write_text(str(targets))
-        prober = run.start(run.phi, "probe", "--file=probes.yaml", f"--to={detector.at['heartbeats']}")
-    until("trust", lambda: detector.verdicts(2) == {"plain": True, "quiet": True}, detector.program)
-    warning = until("the warning", detector.warnings, detector.program)
-    assert "probes/plain is not really probed" in warning
-    assert "127.0.0.2" in warning
-    assert "quiet" not in warning
-    if is_separate:
-        assert prober.stop() == 0
+@pytest.mark.parametrize("door", ["configuration", "option", "file", "argument"])
+def test_a_url_gets_the_same_verdict_wherever_it_is_written(run, door):
+    ends = {"works": Site(run, lambda _: (200, [], b""), "127.0.0.2"), "fails": Site(run, lambda _: (503, [], b""), "127.0.0.2"),
+            "is-self-signed": Site(run, lambda _: (200, [], b""), "127.0.0.2", is_secure=True)}
+    fronts = {name: Site(run, lambda _, end=end: (302, [("Location", end.url)], b"")) for name, end in ends.items()}
+    urls = [front.url for front in fronts.values()]
+    targets = [{"url": url, "every": "200ms"} for url in urls]
+    if door == "option":
+        detector = ProbingDetector(run, [], *(f"--probe={url}" for url in urls))
     else:
-        detector.write(targets[1:])
-        assert detector.reload()
-    until("the end of the warning", lambda: "not really probed" not in detector.warnings(), detector.program)
+        detector = ProbingDetector(run, targets if door == "configuration" else [])
+    if door in ("file", "argument"):
+        (run.folder / "probes.yaml").write_text(str(targets))
+        run.start(run.phi, "probe", *(urls if door == "argument" else ["--file=probes.yaml"]), f"--to={detector.at['heartbeats']}")
+    expected = {f"127.0.0.1:{front.port}": name == "works" for name, front in fronts.items()}
+    until("the verdicts", lambda: detector.verdicts(3) == expected, detector.program)
+
+
+def test_a_user_can_accept_a_redirect_or_any_certificate(run):
+    front = Site(run, lambda _: (302, [("Location", "http://127.0.0.2:1/login")], b""))
+    secure = Site(run, lambda _: (200, [], b""), is_secure=True)
+    settings = {"plain": {}, "stopping": {"follow_redirects": False}, "listed": {"status": [302]}}
+    detector = ProbingDetector(run, [{"node": node, "url": front.url, "every": "200ms"} | more for node, more in settings.items()])
+    run.start(run.phi, "probe", secure.url, "--no-verify", f"--to={detector.at['heartbeats']}")
+    expected = {"plain": False, "stopping": True, "listed": True, f"127.0.0.1:{secure.port}": True}
+    until("the verdicts", lambda: detector.verdicts(4) == expected, detector.program)
+    assert "redirect" not in detector.warnings()
+
+
+def test_a_site_cannot_send_a_ping_by_a_redirect(run):
+    address = f"127.0.0.1:{free_port()}"
+    site = Site(run, lambda _: (302, [("Location", f"http://{address}/beat/jobs/backup")], b""), "127.0.0.2")
+    detector = ProbingDetector(run, [{"node": "site", "url": site.url, "every": "200ms"}], endpoints={"http": address})
+    until("the refusal", lambda: "status 403" in str(detector.explain("probes/site")), detector.program)
+    assert [node["node"] for node in detector.status()["nodes"]] == ["site"]
