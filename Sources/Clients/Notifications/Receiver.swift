@@ -55,6 +55,9 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
         return fingerprint([kind.name] + place + Self.words(of: alertLabels))
     }
 
+    /// - Parameter key: One of `keys`, of any list of receivers.
+    func hasDestination(of key: String) -> Bool { key.hasPrefix(destination) }
+
     /// Stays the same if only its URL or command changes, as for a new token.
     var role: String {
         let filter = fingerprint([group ?? ""] + Self.words(of: labels) + (node.map { [$0] } ?? []))
@@ -100,15 +103,7 @@ extension [Receiver] {
         let keys = keys
         if keys.contains(key) { return key }
         let all = zip(keys, self)
-        return (all.first { key.hasPrefix($1.destination) } ?? all.first { roles[$0] == nil && $1.role == roles[key] })?
+        return (all.first { $1.hasDestination(of: key) } ?? all.first { roles[$0] == nil && $1.role == roles[key] })?
             .0
-    }
-
-    /// What to tell a user who gives these receivers no state folder.
-    package var warningsWithoutState: [String] {
-        guard contains(where: \.kind.traits.getsIncidents) else { return [] }
-        return [
-            "notify has no state directory, so a restart forgets dead nodes and leaves their alerts open: add --state"
-        ]
     }
 }

@@ -44,8 +44,14 @@ struct Reconciler: Sendable {
         let receivers = configured.compactMap { outboxes[$0]?.receiver }
         for (key, records) in saved.receivers.sorted(by: { $0.key < $1.key }) {
             guard let successor = receivers.successor(of: key, formerRoles: saved.roles) else { continue }
-            outboxes[successor]?.ledger.restore(records, at: now)
+            pass(records, from: key, to: successor, at: now)
         }
+    }
+
+    /// A new address may be the old one with a new token, so it gets the ends. It may also know nothing, so it gets the open alerts.
+    private mutating func pass(_ records: [AlertRecord], from key: String, to successor: String, at now: Instant) {
+        let isSameAddress = outboxes[successor]?.receiver.hasDestination(of: key) == true
+        outboxes[successor]?.ledger.restore(isSameAddress ? records : records.map(\.atNewAddress), at: now)
     }
 
     var keys: [String] { configured + leaving.keys.sorted() }
@@ -137,7 +143,7 @@ struct Reconciler: Sendable {
         for key in former where !configured.contains(key) {
             guard var outbox = outboxes.removeValue(forKey: key) else { continue }
             if let successor = receivers.successor(of: key, formerRoles: roles) {
-                outboxes[successor]?.ledger.restore(outbox.ledger.saved, at: now)
+                pass(outbox.ledger.saved, from: key, to: successor, at: now)
             } else if leaving.count < Receiver.maxCount {
                 outbox.retire(at: now, time: time)
                 (outboxes[key], leaving[key]) = (outbox, now + Self.timeToLeave)

@@ -47,6 +47,16 @@ struct AlertRecord: Hashable, Sendable {
     /// Whether the receiver lacks its phase. A silenced incident is news only to a receiver that may know it.
     var isPending: Bool { acknowledged?.phase != phase && (wasSent || phase != .silenced) }
 
+    /// The record for a receiver whose address has changed, and that may not know an open alert.
+    var atNewAddress: AlertRecord {
+        guard phase == .firing else { return self }
+        var record = self
+        record.acknowledged = nil
+        record.opening = nil
+        record.thread = nil
+        return record
+    }
+
     mutating func noteAttempt() {
         wasSent = true
         if isPending { acknowledged?.phase = nil }

@@ -55,16 +55,38 @@ import Testing
         #expect(bench.accepted.map { $0.receiver.destination == receiver.destination } == [false, true, false])
     }
 
-    @Test(arguments: kinds, [false, true])
-    func `with another URL continues where it was`(kind: Receiver.Kind, restarts: Bool) throws {
+    /// The recipients of a mail and the routing key of PagerDuty say who is told, and their URL does not.
+    @Test(arguments: kinds.filter { $0 != .email && $0 != .pagerduty }, [false, true])
+    func `with another URL gets the open alerts, and their ends`(kind: Receiver.Kind, restarts: Bool) throws {
         var bench = bench(knowing: a, Receiver(kind, "http://old.invalid"))
         let new = Receiver(kind, "http://new.invalid")
         if restarts { try bench.restart(with: [new], open: [a]) } else { bench.reload([new]) }
         bench.run(for: .seconds(1))
         bench.update(a.closed())
         bench.run(for: .seconds(1))
-        #expect(bench.messages == ["opened a"] + (kind == .alertmanager ? ["changed a"] : []) + ["closed a"])
+        #expect(bench.messages == ["opened a", "opened a", "closed a"])
         #expect(bench.accepted.dropFirst().allSatisfy { $0.receiver == new })
+    }
+
+    @Test(arguments: kinds.filter { !$0.traits.needsRepeats }, [false, true])
+    func `with another name and the same URL gets nothing again`(kind: Receiver.Kind, restarts: Bool) throws {
+        var receiver = Receiver(kind, "http://old.invalid")
+        var bench = bench(knowing: a, receiver)
+        receiver.name = "renamed"
+        if restarts { try bench.restart(with: [receiver], open: [a]) } else { bench.reload([receiver]) }
+        bench.run(for: .seconds(60))
+        #expect(bench.messages == ["opened a"])
+    }
+
+    @Test(arguments: [Receiver.Kind.email, .pagerduty], [false, true])
+    func `with another server for the same account continues where it was`(kind: Receiver.Kind, restarts: Bool) throws {
+        var bench = bench(knowing: a, Receiver(kind, "http://old.invalid"))
+        let new = Receiver(kind, "http://new.invalid")
+        if restarts { try bench.restart(with: [new], open: [a]) } else { bench.reload([new]) }
+        bench.run(for: .seconds(1))
+        bench.update(a.closed())
+        bench.run(for: .seconds(1))
+        #expect(bench.messages == ["opened a", "closed a"] && bench.accepted.last?.receiver == new)
     }
 
     @Test func `that shares its service with another ends no alert that the other needs`() {
