@@ -23,13 +23,13 @@ package struct RecordingWriter: ~Copyable {
     package private(set) var path = ""
     private var written: Int64 = 0  // bytes after the segment start
 
-    /// Starts a recording. The folder is created if it does not exist; its parent must exist.
+    /// Starts a recording, which only its owner can read, because it has the output of jobs. The folder is created if it does not exist; its parent must exist.
     package init(folder: String, limits: Limits = Limits(), _ beginning: SegmentStart) throws(RecordingError) {
         (self.folder, self.limits) = (folder, limits)
         guard !folder.utf8.contains(0) else {
             throw RecordingError(path: folder, reason: "the directory's name contains a zero byte")
         }
-        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
+        guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
             throw .current("cannot create the directory", folder)
         }
         try begin(beginning)
@@ -48,7 +48,7 @@ package struct RecordingWriter: ~Copyable {
         let (number, overflow) = (folder.files.last?.number ?? 0).addingReportingOverflow(1)
         let name = RecordingFolder.name(createdAt: beginning.header.createdAt, number: overflow ? .max : number)
         let path = "\(folder.path)/\(name)"
-        let next = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o644)
+        let next = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
         guard next >= 0 else { throw .current("cannot create the file", path) }
         if descriptor >= 0 { close(descriptor) }
         (descriptor, self.path, written) = (next, path, 0)

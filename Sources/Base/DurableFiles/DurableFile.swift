@@ -56,6 +56,10 @@ package struct FileError: Error, Hashable, CustomStringConvertible {
     }
 }
 
+/// What a user can do about a state directory that cannot be used.
+package let adviceOnStateDirectory =
+    "name a writable directory with --state DIR, or keep nothing over a restart with --state none"
+
 /// Creates a directory and its parents, for their owner alone, unless it exists.
 ///
 /// - Returns: False if that fails; `errno` says why.

@@ -42,7 +42,7 @@ struct TextFile: Sendable {
 
     private func replace(with contents: [UInt8]) throws(FileError) {
         let new = path + ".new"
-        let file = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
+        let file = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard file >= 0 else {
             defer { unlink(new) }  // the next attempt may then be able to create it
             throw FileError(cannotWrite: new)

@@ -95,7 +95,10 @@ package struct InvitationFile: Sendable {
 
 /// Replaces a file in one step, which survives a power cut. The new file never has wider permissions than these.
 /// Unless it is private, it keeps the owner and the group of the old one, so that a service can still read it.
-package func replaceFile(at path: String, with text: String, permissions: UInt16) throws(InvalidInvitation) {
+/// - Parameter model: A path whose owner gets the file instead, if this process may give it away.
+package func replaceFile(
+    at path: String, with text: String, permissions: UInt16, ownedLike model: String? = nil
+) throws(InvalidInvitation) {
     guard FileStatus(of: path)?.isRegular ?? true else {
         throw InvalidInvitation("cannot write \(path): it is a directory or a device")
     }
@@ -103,8 +106,9 @@ package func replaceFile(at path: String, with text: String, permissions: UInt16
     let file = mkstemp(&name)
     guard file >= 0 else { throw InvalidInvitation("cannot write \(path): \(lastErrorText)") }
     defer { close(file) }
-    var former = stat()
-    if permissions & 0o077 != 0, stat(path, &former) == 0 { fchown(file, former.st_uid, former.st_gid) }
+    if model != nil || permissions & 0o077 != 0, let status = FileStatus(of: model ?? path) {
+        fchown(file, status.owner, status.group)
+    }
     let new = String(decoding: name.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
     guard fchmod(file, mode_t(permissions)) == 0,
         writeAndRename(Array(text.utf8), descriptor: file, from: new, to: path)

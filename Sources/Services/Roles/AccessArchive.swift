@@ -7,6 +7,7 @@ import PhiZeroMQ
 ///
 /// A restore leaves the directory `keys` alone, so that a copy can still be put there. The next start adds what is missing in it.
 package struct AccessArchive: Codable, Sendable {
+    /// Nil for a detector without `listen`.
     private var publicKey: String?
     private var secretKey: String?
     private var address: String?
@@ -44,7 +45,7 @@ package struct AccessArchive: Codable, Sendable {
     }
 
     package mutating func include(_ key: CurveSecretKey) throws {
-        guard key.publicKey.description == publicKey else {
+        guard publicKey == nil || key.publicKey.description == publicKey else {
             throw InvalidSecurity(
                 "this is not the key with which the detector listens: name keys/detector.key in its state directory")
         }
@@ -76,13 +77,18 @@ package struct AccessArchive: Codable, Sendable {
                     + "Unless security.key names that key, copy it before the start: install -D -m 600 OLD/detector.key \(folder.ownKeyFile)"
             )
         }
+        if publicKey == nil, let secretKey {
+            let path = "\(folder.state)/restored.key"
+            try replaceFile(at: path, with: CurveSecretKey(secretKey).fileText(name: "detector"), permissions: 0o600)
+            advice.append("If the file of security.key is lost, the key is in \(path).")
+        }
         if let address {
             advice.append(
                 "Machines that have joined expect the detector at \(address), or under the name in their invitation.")
         }
         if !statedRoles.isEmpty {
             let path = "\(folder.state)/restored-roles"
-            mkdir(path, 0o755)
+            mkdir(path, 0o700)
             for role in Role.allCases { unlink("\(path)/\(role.rawValue)") }
             try Self.writeMissing(statedRoles, to: path)
             advice.append("If the directory of security.roles is lost, its files are in \(path).")

@@ -16,6 +16,9 @@ package struct KeyFolder {
     package var revocations: Revocations { Revocations(inState: state) }
     package var isClosed: Bool { FileStatus(of: closedFile) != nil }
 
+    /// Whether a detector has ever started here with `listen`.
+    package var hasListened: Bool { FileStatus(of: listenFile) != nil }
+
     package init(inState state: String) { self.state = state }
 
     /// Makes what is missing.
@@ -25,7 +28,7 @@ package struct KeyFolder {
         settings.state = state
         try AccessArchive.adoptRestored(in: self)
         guard let address = stated.listen else {
-            if FileStatus(of: listenFile) != nil { try? update(closedFile, to: "") }
+            if hasListened { try? update(closedFile, to: "") }
             return settings
         }
         try makeFolders()
@@ -60,9 +63,9 @@ package struct KeyFolder {
             }
             throw InvalidSecurity(
                 "cannot use \(state) as state directory: cannot create \(folder): \(reason); "
-                    + "name a writable directory, or change its owner with chown")
+                    + "name a writable directory with --state DIR, or change its owner with chown; --state none works only without --listen")
         }
-        mkdir(ownRoles, 0o755)
+        mkdir(ownRoles, 0o700)
     }
 
     var ownKey: CurvePublicKey? { try? CurveSecretKey(contentsOfFile: ownKeyFile).publicKey }
@@ -103,7 +106,7 @@ package struct KeyFolder {
     /// What the detector has left at its last start.
     package func read() throws -> (address: DetectorAddress, key: CurvePublicKey, roles: String) {
         guard let text = readText(of: listenFile, size: 8192) else {
-            let advice = "start the detector with --listen and --state, and give the same --state here"
+            let advice = "start the detector with --listen, and run this command as its user, with sudo, or with its --state"
             throw InvalidSecurity(
                 errno == ENOENT
                     ? "no detector has listened with \(state): \(advice)"

@@ -5,9 +5,10 @@ import PhiPlatform
 ///
 /// The file is outside the directory `keys`, so that an older copy of that directory revives no key.
 package struct Revocations: Sendable {
-    let path: String
+    private let state: String
+    var path: String { "\(state)/revoked" }
 
-    package init(inState state: String) { path = "\(state)/revoked" }
+    package init(inState state: String) { self.state = state }
 
     package func read() throws(InvalidSecurity) -> Set<String> {
         Set(try RoleFolder.text(of: path).split(whereSeparator: \.isWhitespace).map(String.init))
@@ -16,6 +17,10 @@ package struct Revocations: Sendable {
     func add(_ fingerprints: some Sequence<String>) throws {
         let known = try read()
         let all = known.union(fingerprints)
-        if all != known { try replaceFile(at: path, with: all.sorted().map { $0 + "\n" }.joined(), permissions: 0o644) }
+        guard all != known else { return }
+        // Root revokes, and the detector, which has made the directory `keys`, must read the file.
+        try replaceFile(
+            at: path, with: all.sorted().map { $0 + "\n" }.joined(), permissions: 0o600,
+            ownedLike: KeyFolder(inState: state).path)
     }
 }

@@ -33,6 +33,9 @@ package struct SecuritySettings: Hashable, Sendable {
     /// Whether the service can get keys, and then has ZeroMQ endpoints at which only the user of a peer decides.
     package var mayCheckLocalUsers: Bool { roles != nil && !isInsecure && (key == nil || isKeyOnlyForListen) }
 
+    /// The whole path of the key that invited machines expect, or else of the service's key.
+    package var fileOfMainKey: String? { (listenKey ?? key).map(KeyFolder.absolute) }
+
     /// Where a user finds a role file, for advice.
     package func place(of role: Role) -> String {
         areRolesOnlyForListen

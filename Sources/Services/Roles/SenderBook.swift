@@ -183,6 +183,6 @@ extension SenderBook.Stored {
             piece.nodes[name] = record
         }
         try endLine()
-        try replaceFile(at: "\(state)/senders", with: text, permissions: 0o644)
+        try replaceFile(at: "\(state)/senders", with: text, permissions: 0o600)
     }
 }

@@ -13,8 +13,10 @@ final class Database: @unchecked Sendable {
     /// Number of pages in the write-ahead log after the last commit of this connection.
     private(set) var logPages = 0
 
-    /// Opens a database. Unless it is only to be read, a missing file is created.
+    /// Opens a database. Unless it is only to be read, a missing file is created, for its owner alone.
     init(path: String, isReadOnly: Bool = false) throws(DatabaseError) {
+        // SQLite would let all users read the file. It gives the database's permissions to the files beside it.
+        if !isReadOnly { mknod(path, S_IFREG | 0o600, 0) }
         let access = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
         let code = sqlite3_open_v2(path, &connection, access | SQLITE_OPEN_NOMUTEX, nil)
         guard code == SQLITE_OK else { throw DatabaseError(code, of: connection) }
@@ -112,6 +114,15 @@ final class Database: @unchecked Sendable {
         if code == SQLITE_BUSY { return 0 }
         try check(code)
         return Int(pages - moved)
+    }
+
+    /// Waits until all commits so far are on the disk. Source: SQLite's page on file controls, `SQLITE_FCNTL_JOURNAL_POINTER`.
+    func flushLog() throws(DatabaseError) {
+        var log: UnsafeMutablePointer<sqlite3_file>?
+        try check(sqlite3_file_control(connection, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log))
+        guard let flush = log?.pointee.pMethods?.pointee.xSync, flush(log, SQLITE_SYNC_NORMAL) == SQLITE_OK else {
+            throw DatabaseError(SQLITE_IOERR, of: nil)
+        }
     }
 
     /// Takes the disk space for a database file of this size, in bytes.

@@ -74,6 +74,10 @@ struct StateFolder: ~Copyable {
     init(_ path: String) throws(StoreError) {
         guard makeDirectory(path) else { throw .cannotOpen(path, in: path, errno) }
         let lock = try Self.lock(path)
+        // Up to version 0.9.0, all users could read these files, which have the output of jobs.
+        for suffix in Self.suffixes where FileStatus(of: "\(path)/phi.sqlite\(suffix)")?.permissions == 0o644 {
+            chmod("\(path)/phi.sqlite\(suffix)", 0o600)
+        }
         self.path = path
         self.lock = lock
         folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -145,13 +145,24 @@ package final class StateStore: Sendable {
     /// Keeps a page in memory until `storeNextPage` comes to it. Nodes that are forgotten meanwhile leave it.
     package func enqueue(_ page: StoredPage) { backlog.withLock { $0.append(page) } }
 
-    /// Persists the oldest page, all or nothing, if there is one.
+    /// Persists the oldest page, all or nothing, if there is one. If that is a completion, it also persists the pages up to the last
+    /// completion, and waits for the disk once.
     package func storeNextPage() throws(StoreError) {
+        var completions: [StoredPage] = []
+        // After `perform` has noted a failure, so that a completion can ask for `loss`.
+        defer { for completion in completions { completion.complete() } }
         try perform { file in
-            guard let (page, last) = backlog.withLock({ $0.dequeuePage() }) else { return }
-            defer { page.complete() }
+            for _ in 0..<backlog.withLock({ $0.pagesInNextStep }) {
+                guard let (page, last) = backlog.withLock({ $0.dequeuePage() }) else { break }
+                if page.isCompletion { completions.append(page) }
+                while try moveRecords(through: last, to: file) {}
+                try file.store(page)
+            }
+            guard !completions.isEmpty else { return }
+            // Flushing the journal would not do, because it is emptied before the tables are on the disk.
+            let last = backlog.withLock { $0.lastRecord }
             while try moveRecords(through: last, to: file) {}
-            try file.store(page)
+            try file.flush()
         }
     }
 

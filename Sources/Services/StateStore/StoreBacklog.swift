@@ -10,8 +10,10 @@ package enum StoredPage: Sendable {
     case formerGroup(String)
     /// The pages before it have all that a restart needs of the time up to then, in Unix nanoseconds.
     case observed(until: Int64)
-    /// Stores nothing. It is called once the pages before it are stored, or lost, and must not use the state store.
+    /// Stores nothing. It is called once the records and the pages before it are on the disk, or lost. It must not use the state store.
     case completion(@Sendable () -> Void)
+
+    var isCompletion: Bool { if case .completion = self { true } else { false } }
 
     /// The page is stored, or lost.
     package func complete() { if case .completion(let action) = self { action() } }
@@ -44,6 +46,11 @@ struct StoreBacklog {
     }
 
     var pageCount: Int { pages.count }
+    /// The number of pages to store in one step: the oldest, or all up to the last completion, so that the completions share a flush.
+    var pagesInNextStep: Int {
+        guard pages.first?.isCompletion == true else { return 1 }
+        return (pages.lastIndex(where: \.isCompletion) ?? 0) + 1
+    }
     var isJournalFull: Bool { rows >= Self.maxJournal.rows || journal.size >= Self.maxJournal.bytes }
     var hasOperatorChanges: Bool { lastOperatorChanges >= records.first?.number ?? .max }
     /// The number of the last record that forgets a node; 0 if none does.

@@ -8,7 +8,7 @@ import Synchronization
 /// another begins a checkpoint. Source: SQLite's page on the write-ahead log, section 11, "The WAL-Reset Bug".
 ///
 /// Commits go to SQLite's write-ahead log and do not wait for the disk (`synchronous=NORMAL`). The kernel has them when
-/// a commit returns, so the end of this process loses none; a machine stop may lose the last ones.
+/// a commit returns, so the end of this process loses none; a machine stop may lose those after the last `flush`.
 final class StoreDatabase: Sendable {
     /// Databases up to this size, in bytes, are checked at each start, which takes some tenths of a second. In larger ones,
     /// the history and the structure are checked only if something went wrong.
@@ -122,6 +122,9 @@ final class StoreDatabase: Sendable {
         try write(body)
         try database.execute("PRAGMA synchronous = NORMAL")
     }
+
+    /// Waits until all commits so far survive a machine stop.
+    func flush() throws { try database.flushLog() }
 
     /// Takes one step in giving free pages back to the file system, and returns whether there was anything to do.
     ///

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiCSQLite
+import PhiDurableFiles
 import PhiPlatform
 
 /// Why a service cannot persist its state, at its start or later.
@@ -26,9 +27,9 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .inUse(let folder, let process):
             "state directory \(folder.escapingControls) is in use by \(process.map { "process \($0)" } ?? "another process"): "
-                + "stop that detector, or use another directory"
+                + "stop that detector, or use another directory with --state"
         case .unusable(let folder, let reason):
-            "cannot use \(folder.escapingControls) as state directory: \(reason); name a writable directory"
+            "cannot use \(folder.escapingControls) as state directory: \(reason); \(adviceOnStateDirectory)"
         case .tooNew(let file):
             "cannot open \(file.escapingControls): a later version of phi wrote it; use that version, or another directory"
         case .foreign(let file):

@@ -55,6 +55,15 @@ package struct BackupAnswer: Codable, Hashable, Sendable {
     package var size: Int?
     /// Its bytes from the requested offset on, in Base64.
     package var data: String
+    /// The fingerprint of the detector's key, and the file that has this key. Only the first answer of a detector with a key has them.
+    package var key: String?
+    package var keyFile: String?
+
+    private enum CodingKeys: String, CodingKey {
+        case from, size, data, key
+        case keyFile = "key_file"
+    }
+
     package init(from: Timestamp, size: Int? = nil, data: String = "") {
         self.from = from
         self.size = size

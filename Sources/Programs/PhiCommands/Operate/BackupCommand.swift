@@ -5,9 +5,6 @@ import PhiCommandSupport
 import PhiHeartbeatProtocol
 import PhiPlatform
 import PhiPlatformFoundation
-import PhiRoles
-import PhiStateStore
-import PhiZeroMQ
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -18,6 +15,8 @@ struct BackupCommand: ParsableCommand {
             incidents, and what its receivers were told. The detector goes on working meanwhile, and needs room for one more \
             copy of its state on its disk. An earlier file is replaced only when the new one is complete.
 
+            The backup also has the detector's secret key, if this command can read it. Keep the file secret.
+
             With keys, the command needs the permission 'backup'. 'phi restore' is the way back.
 
             Example: phi backup /srv/backups/phi.backup
@@ -27,7 +26,7 @@ struct BackupCommand: ParsableCommand {
     var file: String
     @Option(
         help: ArgumentHelp(
-            "Add the detector's secret key from this file, such as STATE/keys/detector.key. The backup is then a secret.",
+            "The file with the detector's secret key, or 'none' (default: the file that the detector names).",
             valueName: "file"))
     var includeKey: String?
     @OptionGroup var service: RequestOptions
@@ -35,22 +34,36 @@ struct BackupCommand: ParsableCommand {
     private struct Summary: Encodable {
         let file: String
         let bytes: Int
+        let hasKey: Bool
+
+        private enum CodingKeys: String, CodingKey {
+            case file, bytes
+            case hasKey = "has_key"
+        }
     }
 
     func run() throws {
-        let key = try includeKey.map { try CurveSecretKey(contentsOfFile: $0.expandingHome) }
-        if file == "-" {
-            guard key == nil else { throw ValidationError("--include-key needs a file to write, and not '-'") }
-            guard !Console.isTerminal else {
-                throw ValidationError("a backup is not text: name a file, or redirect the output")
-            }
-            _ = try fetch(into: 1)
-            return
+        if file == "-", Console.isTerminal {
+            throw ValidationError("a backup is not text: name a file, or redirect the output")
         }
         // Renaming would replace a device or a pipe.
-        guard !file.isEmpty, FileStatus(of: file)?.isRegular ?? true else {
+        guard file == "-" || !file.isEmpty && FileStatus(of: file)?.isRegular ?? true else {
             throw ValidationError("\"\(file.escapingControls)\" is not a regular file: name the file to write")
         }
+        var key = try BackupKey(option: includeKey)
+        if file == "-" { return try writeToOutput(&key) }
+        let size = try writeFile(&key)
+        if service.json {
+            Console.print(try WireJSON.encode(Summary(file: file, bytes: size, hasKey: key.secret != nil)))
+            if key.secret == nil, let sentence = key.sentence { Console.note(sentence) }
+        } else {
+            Console.print("wrote \(file.escapingControls) (\(counted(size, "byte")))")
+            if let sentence = key.sentence { Console.print(sentence) }
+        }
+    }
+
+    /// - Returns: The size of the backup, in bytes.
+    private func writeFile(_ key: inout BackupKey) throws -> Int {
         let target = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
         // The name is always the same, so that interrupted runs leave at most one such file.
         let partial = target + ".partial"
@@ -60,44 +73,71 @@ struct BackupCommand: ParsableCommand {
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
             throw ValidationError("another 'phi backup' is writing \(file.escapingControls)")
         }
-        var size: Int
         do {
             guard ftruncate(descriptor, 0) == 0 else { throw CannotWrite(path: file, code: errno) }
-            size = try fetch(into: descriptor)
-            if let key {
-                guard fchmod(descriptor, 0o600) == 0 else { throw CannotWrite(path: file, code: errno) }
-                try include(key, in: partial)
-                size = FileStatus(of: partial)?.size ?? size
-            }
-            guard fsync(descriptor) == 0 || errno == EINVAL, rename(partial, target) == 0 else {
+            fchmod(descriptor, 0o600)
+            var client = try service.makeClient()
+            try fetch(try begin(with: &client, &key), with: &client, into: descriptor)
+            try key.add(toBackup: partial)
+            guard flushToDisk(descriptor), rename(partial, target) == 0 else {
                 throw CannotWrite(path: file, code: errno)
             }
         } catch {
             unlink(partial)
             throw error
         }
-        if service.json { return Console.print(try WireJSON.encode(Summary(file: file, bytes: size))) }
-        Console.print("wrote \(file.escapingControls) (\(counted(size, "byte")))")
+        return FileStatus(of: target)?.size ?? 0
     }
 
-    /// The detector never sends its key, so the right to make backups is no right to impersonate it.
-    private func include(_ key: CurveSecretKey, in path: String) throws {
-        try Backup.changeAccess(in: path) { json in
-            var archive = try WireJSON.decode(AccessArchive.self, from: json)
-            try archive.include(key)
-            return try WireJSON.encode(archive)
+    private func writeToOutput(_ key: inout BackupKey) throws {
+        // The shell has made the file for all to read.
+        if FileStatus(of: "/dev/stdout")?.isRegular == true { fchmod(STDOUT_FILENO, 0o600) }
+        var client = try service.makeClient()
+        let copy = try begin(with: &client, &key)
+        if key.secret == nil {
+            try fetch(copy, with: &client, into: STDOUT_FILENO)
+        } else {
+            // SQLite adds the key, and needs a file for that.
+            var template = Array("\(FileManager.default.temporaryDirectory.path)/phi-backup-XXXXXX".utf8CString)
+            let descriptor = mkstemp(&template)
+            let path = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
+            guard descriptor >= 0 else { throw CannotWrite(path: path, code: errno) }
+            defer { close(descriptor) }
+            let whole: ReadableFile?
+            do {
+                defer { unlink(path) }
+                try fetch(copy, with: &client, into: descriptor)
+                try key.add(toBackup: path)
+                whole = ReadableFile(path: path)
+            }
+            try print(whole)
+        }
+        if let sentence = key.sentence { Console.note(sentence) }
+    }
+
+    private func print(_ backup: ReadableFile?) throws {
+        guard let backup else { throw CannotWrite(path: file, code: EIO) }
+        let partSize = 1 << 20
+        for offset in stride(from: 0, to: backup.size, by: partSize) {
+            guard let part = backup.bytes(at: offset, upTo: partSize), writeAll(part, to: STDOUT_FILENO) == nil else {
+                throw CannotWrite(path: file, code: errno)
+            }
         }
     }
 
-    /// - Returns: The size of the backup, in bytes.
-    private func fetch(into descriptor: Int32) throws -> Int {
-        var client = try service.makeClient()
-        var id: Timestamp?
+    /// - Returns: What identifies the copy that the detector now makes.
+    private func begin(with client: inout ControlClient, _ key: inout BackupKey) throws -> Timestamp {
+        let answer: BackupAnswer = try client.request(
+            ControlFrame(.backup(copy: nil, from: 0)), within: service.timeout ?? .seconds(3))
+        try key.find(namedIn: answer)
+        return answer.from
+    }
+
+    private func fetch(_ copy: Timestamp, with client: inout ControlClient, into descriptor: Int32) throws {
         var offset = 0
         while true {
             let answer: BackupAnswer = try client.request(
-                ControlFrame(.backup(copy: id, from: offset)), within: service.timeout ?? .seconds(id == nil ? 3 : 30))
-            id = answer.from
+                ControlFrame(.backup(copy: copy, from: offset)), within: service.timeout ?? .seconds(30))
             guard let size = answer.size else {
                 usleep(50_000)
                 continue
@@ -108,7 +148,7 @@ struct BackupCommand: ParsableCommand {
             }
             if let code = writeAll(Array(part), to: descriptor) { throw CannotWrite(path: file, code: code) }
             offset += part.count
-            if offset >= size { return size }
+            if offset >= size { return }
         }
     }
 }

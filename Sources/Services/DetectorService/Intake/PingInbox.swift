@@ -74,7 +74,7 @@ final class PingInbox: Sendable {
 }
 
 extension ServiceMonitor {
-    /// Returns when the detector has applied the ping, and the state store or the cluster has it.
+    /// Returns when the detector has applied the ping, and the disk or the cluster has it.
     ///
     /// - Parameter age: For how long the ping has waited in the system's queues.
     package func send(_ ping: Ping, age: Duration = .zero) async -> PingOutcome {

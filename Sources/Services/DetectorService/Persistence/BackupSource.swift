@@ -58,7 +58,7 @@ final class BackupSource: Sendable {
 
     private func begin(with writer: StoreWriter?, journal: StoreWriter?) throws(ControlError) -> BackupAnswer {
         guard let writer else {
-            throw ControlError(.refused, "the detector has no state to back up: start it with --state DIR")
+            throw ControlError(.refused, "the detector has no state to back up, because it runs with --state none")
         }
         if let loss = writer.loss ?? journal?.loss { throw Self.refusal(loss) }
         dropUnusedCopy(at: clock.now, after: Self.timeAbandoned)
@@ -80,7 +80,10 @@ final class BackupSource: Sendable {
             current.withLock { $0 = nil }
             throw error
         }
-        return BackupAnswer(from: id)
+        var answer = BackupAnswer(from: id)
+        answer.key = access.listenFingerprint
+        answer.keyFile = access.settings.fileOfMainKey
+        return answer
     }
 
     private static func part(of file: ReadableFile, copy id: Timestamp, from offset: Int) -> Result<

@@ -60,7 +60,7 @@ struct LearnedStateWriter {
     ///
     /// A client that waits for its answer cannot send faster than the store writes. Other pings can, so their job is written at once
     /// only a few times a second, and then with the next page.
-    /// - Parameter answers: They are delivered when that is done, and the events so far are persisted.
+    /// - Parameter answers: They are delivered when the jobs and the events so far are on the disk.
     mutating func persist(pinged: [NodeKey], of fleet: inout WatchedFleet, then answers: [PingAnswer]) {
         let now = links.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
@@ -75,7 +75,7 @@ struct LearnedStateWriter {
             }
         }
         persist(schedule.persist(keys, of: fleet.detector.inspector, at: now), of: fleet.detector.model)
-        guard !answers.isEmpty else { return }
+        guard !answers.isEmpty || !keys.isEmpty else { return }
         let delivery = StoredPage.completion { [pings = links.pings] in pings.deliver(answers) }
         links.publisher.put(.reading { [publisher = links.publisher] _ in publisher.put(.learned(delivery)) })
     }

@@ -117,11 +117,11 @@ class History(Site):
         self.restart(meanwhile="phi restore older.backup --state fleet")
 
     def move(self, _name):
-        self.phi("backup whole --include-key fleet/keys/detector.key", 0)
+        assert "has the detector's secret key" in self.phi("backup whole", 0)
         assert "missing" not in self.restart(meanwhile="rm -r fleet; phi restore whole --state fleet")
 
     def move_without_key(self, _name):
-        self.phi("backup public", 0)
+        self.phi("backup public --include-key none", 0)
         secret = (self.run.folder / "fleet/keys/detector.key").read_bytes().split()[-1]
         assert secret not in (self.run.folder / "public").read_bytes()
         assert "secret key is missing" in self.restart(meanwhile="mv fleet/keys/detector.key .; rm -r fleet; phi restore public --state fleet")
