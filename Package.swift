@@ -151,9 +151,9 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "PhiAccrual", "PhiCivilTime", "PhiCYaml", "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations",
-            "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation",
-            "PhiProbes", "PhiRoles", "PhiZeroMQ",
+            "PhiAccrual", "PhiCivilTime", "PhiCYaml", "PhiDurableFiles", "PhiHeartbeatProtocol", "PhiIncidents",
+            "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiPlatform",
+            "PhiPlatformFoundation", "PhiProbes", "PhiRoles", "PhiZeroMQ",
         ], folder: "PhiConfiguration", settings: .cold),
     .module(
         .services, "PhiStateStore",

@@ -81,7 +81,7 @@ class Surroundings(unittest.TestCase):
         self.assertEqual(self.inherited(lambda: os.umask(0))["umask"], 0o022)
 
     def test_a_job_has_no_settings_of_the_user(self) -> None:
-        settings = dict.fromkeys(["PHI_CONFIG", "PHI_CONTROL", "PHI_CLUSTER", "CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET"], "secret")
+        settings = dict.fromkeys(["PHI_CONFIG", "PHI_CONTROL", "PHI_CLUSTER", "CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET", "STATE_DIRECTORY", "XDG_STATE_HOME"], "secret")
         environment = self.inherited(**settings, PHI_INVITATION="secret", XDG_CONFIG_HOME="secret")["environment"]
         self.assertEqual([name for name, value in environment.items() if value == "secret"], [])
         self.assertEqual(environment["PHI_INVITATION"], "none")

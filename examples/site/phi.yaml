@@ -1,7 +1,7 @@
 # One small installation: nine nodes on three machines, each in its own rack, two jobs, and two probed servers.
 # Copy this directory, and run 'phi detect --config phi.yaml' there. Paths start at the directory in which you run phi.
 
-# What the detector has learned and which alerts are open. Without it, a restart forgets every dead node.
+# What the detector has learned and which alerts are open.
 state: state
 
 # Where invited machines connect, with keys. Write this machine's own address here: 127.0.0.2 lets you try the site on one machine.

@@ -93,6 +93,14 @@ class Workspace(contextlib.ExitStack[Any]):
         self.environment = environment
         self.shown_lines = shown_lines
 
+    @property
+    def environment(self) -> dict[str, str]:
+        return {**self._environment, **state_home_in(self.folder)}
+
+    @environment.setter
+    def environment(self, variables: Mapping[str, str]) -> None:
+        self._environment = variables
+
     def start(self, *arguments: object, **options: Any) -> Program:
         options.setdefault("env", self.environment)
         program = Program(arguments, cwd=self.folder, **options)
@@ -171,6 +179,11 @@ def prioritise(process: int) -> None:
 
 def socket_files(folder: Path, name: object) -> dict[str, str]:
     return {kind: f"ipc://{folder}/{name}-{kind}" for kind in SOCKETS}
+
+
+def state_home_in(folder: Path) -> dict[str, str]:
+    """The variables that put the default state directories into this folder, and not into the user's home."""
+    return {"XDG_STATE_HOME": os.path.abspath(folder / "state-home"), "STATE_DIRECTORY": ""}
 
 
 def plain_environment() -> dict[str, str]:

@@ -8,14 +8,14 @@ package struct ShortHelp {
     private static let common = "<nodes> --group --node --label --control --json"
     /// By command, its further everyday options and arguments.
     package static let everyday = [
-        "backup": "<file> --include-key",
+        "backup": "<file>",
         "beat": "<program> --to --every --once --schedule --lines",
         "compare": "<traces> --policy --html --pattern --time-column --node-column",
-        "detect": "--config --state --notify --probe --level --listen --http --check-config",
+        "detect": "--config --notify --probe --level --listen --http --check-config",
         "explain": "--verbose",
         "fit": "<traces> --name --kind --output",
         "forget": "--state",
-        "gossip": "--cluster --join --bind --every --state",
+        "gossip": "--cluster --join --bind --every",
         "history": "--since --until --availability",
         "incidents": "--since --until --all",
         "invite": "--subscriber --operator --http --expires --list --revoke --state",

@@ -85,7 +85,7 @@ package enum VerdictFeed: Sendable {
         }
     }
 
-    var clusterName: String? {
+    package var clusterName: String? {
         switch self {
         case .cluster(let name, _), .journal(let name, _): name
         case .detector, .quorum: nil

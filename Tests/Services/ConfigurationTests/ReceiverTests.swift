@@ -79,13 +79,6 @@ import Testing
         #expect(problems("external_url: ops.invalid/phi").count == 1)
     }
 
-    @Test func `are warned of without a state folder, unless they get no incidents`() throws {
-        #expect(
-            try read("notify: {exec: cat}").warnings.map { $0.hasPrefix("notify has no state directory") } == [true])
-        #expect(try read("notify: {exec: cat}\nstate: directory").warnings == [])
-        #expect(try read("notify: {alive: 'https://a.invalid'}").warnings == [])
-    }
-
     @Test func `take secrets from files as editors save them`() throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
         defer { try? FileManager.default.removeItem(at: file) }

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from harness import Failure, Program, Workspace, until
+from harness import Failure, Program, Workspace, state_home_in, until
 
 from . import shapes
 from .build import ENVIRONMENT, Build
@@ -26,7 +26,7 @@ class Process(Program):
     def __init__(self, words: Sequence[str | Path], folder: Path, variables: dict[str, str]) -> None:
         self.output = Path(tempfile.mkdtemp(dir=folder)) / "output"
         with self.output.open("wb") as output:
-            super().__init__(words, stdout=output, cwd=folder, env=ENVIRONMENT | variables)
+            super().__init__(words, stdout=output, cwd=folder, env=ENVIRONMENT | state_home_in(folder) | variables)
 
     def json_line(self, *, in_log: bool = False, **wanted: object) -> Any:
         """Waits for a line that is a JSON object with these fields."""
@@ -62,7 +62,7 @@ class Stage(contextlib.ExitStack[None]):
     def attempt(self, command: str, **variables: str) -> subprocess.CompletedProcess[str]:
         try:
             return subprocess.run(
-                [str(self.build.phi), *shlex.split(command)], cwd=self.folder, env=ENVIRONMENT | variables,
+                [str(self.build.phi), *shlex.split(command)], cwd=self.folder, env=ENVIRONMENT | state_home_in(self.folder) | variables,
                 stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_LIMIT, check=False)
         except subprocess.TimeoutExpired:
             raise Failure(f"phi {command} did not end") from None

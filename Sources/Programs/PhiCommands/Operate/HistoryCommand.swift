@@ -14,8 +14,8 @@ struct HistoryCommand: ParsableCommand {
         discussion: """
             'phi history web-1 --since 2h' shows what happened to a node. --availability sums up its outages instead.
 
-            With 'phi detect --state DIR', the detector keeps a history of 30 days, or as long as 'limits.history' in its \
-            configuration says. Without a state directory, it has only its last events. First heartbeats of new nodes are summarised in one line per group and second.
+            The detector keeps a history of 30 days, or as long as 'limits.history' in its \
+            configuration says. First heartbeats of new nodes are summarised in one line per group and second.
 
             A time is a time of day (22:00), a date (2026-12-19, '2026-12-19 22:00', 'yesterday 22:00'), or a duration before now (2h). A time of \
             day that is still to come means yesterday.
@@ -95,7 +95,7 @@ struct HistoryCommand: ParsableCommand {
         }
         if isMemoryOnly {
             Console.note(
-                "the detector runs without --state, or its state store does not work, so these are only its last events"
+                "the detector runs with --state none, or its state store does not work, so these are only its last events"
             )
         }
         return count > 0

@@ -24,10 +24,10 @@ struct InviteCommand: ParsableCommand {
             detector's user, and members of its group need none.
 
             Examples:
-            phi invite web 'jobs/web-*' --state fleet
-            phi invite --http api --state fleet
-            phi invite --operator --name laptop --expires 90d --state fleet
-            phi invite --revoke web --state fleet
+            phi invite web 'jobs/web-*'
+            phi invite --http api
+            phi invite --operator --name laptop --expires 90d
+            phi invite --revoke web
             """)
 
     @Argument(
@@ -62,9 +62,7 @@ struct InviteCommand: ParsableCommand {
     var json = false
     @Option(help: ArgumentHelp("Revoke the invitation with this name or key.", valueName: "name"))
     var revoke: String?
-    @Option(
-        help: ArgumentHelp("The detector's state directory (default: PHI_STATE, or /var/lib/phi).", valueName: "dir"))
-    var state: String?
+    @OptionGroup var state: StateOption
 
     private static let maxNameLength = 40  // bytes
 
@@ -100,7 +98,7 @@ struct InviteCommand: ParsableCommand {
     }
 
     func run() throws {
-        let path = (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome
+        let path = try state.folder { KeyFolder(inState: $0).hasListened }
         let folder = KeyFolder(inState: path)
         let detector = try folder.read()
         let keys = try folder.invitations()
@@ -121,7 +119,7 @@ struct InviteCommand: ParsableCommand {
 
     private func explainLocalAccess(toGroup group: String?) {
         let trusted = group.map { "root, the detector's user, and the group \($0)" } ?? "root and the detector's user"
-        let option = state.map { " --state \($0)" } ?? ""
+        let option = state.written
         Console.note(
             "The detector has keys now. On this machine, only \(trusted) get in without one. Other users keep the health checks, and heartbeats over ZeroMQ."
         )
@@ -201,7 +199,7 @@ struct InviteCommand: ParsableCommand {
         usleep(500_000)
         let rights = purpose.rights(alsoSubscribing: subscriber)
         Console.note(
-            "This token is a secret: whoever has it can \(rights). 'phi invite --revoke \(name)\(state.map { " --state \($0)" } ?? "")' ends that."
+            "This token is a secret: whoever has it can \(rights). 'phi invite --revoke \(name)\(state.written)' ends that."
         )
     }
 

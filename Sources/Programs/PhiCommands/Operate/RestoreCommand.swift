@@ -3,6 +3,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiEventLoop
 import PhiHeartbeatProtocol
+import PhiPlatform
 import PhiRoles
 import PhiStateStore
 
@@ -16,19 +17,19 @@ struct RestoreCommand: ParsableCommand {
 
             At its next start, the detector begins a new event log, so subscribers take a snapshot and miss no node that is down.
 
-            Example: phi restore /srv/backups/phi.backup --state /var/lib/phi
+            Example: phi restore /srv/backups/phi.backup
             """)
 
     @Argument(help: "The file that 'phi backup' wrote.")
     var file: String
-    @Option(help: ArgumentHelp("The state directory of the detector.", valueName: "dir"))
-    var state: String
+    @OptionGroup var location: StateOption
 
     private struct Failure: Error, CustomStringConvertible {
         let description: String
     }
 
     func run() throws {
+        let state = try location.folder { FileStatus(of: $0) != nil }
         let restoration: Backup.Restoration
         let advice: [String]
         do {

@@ -6,6 +6,7 @@ import PhiConfiguration
 import PhiNetworkProfiles
 import PhiPlatform
 import PhiPlatformFoundation
+import PhiZeroMQ
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
 ///
@@ -48,9 +49,13 @@ struct ServiceOptions: ParsableArguments {
     }
 
     /// Reads the options, the environment, and the configuration file as they are now.
-    /// - Parameter more: From other options of the command.
+    /// - Parameters:
+    ///   - more: From other options of the command.
+    ///   - gossip: Where the detector listens to other agents, if it is a gossip agent.
     /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
-    func read(adding more: [OptionSetting] = [], secretsMayBeHidden: Bool = false) throws -> EffectiveConfiguration {
+    func read(
+        adding more: [OptionSetting] = [], gossip: Endpoint? = nil, secretsMayBeHidden: Bool = false
+    ) throws -> EffectiveConfiguration {
         let environment = ProcessInfo.processInfo.environment
         let path =
             (documents.config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }).map(
@@ -60,6 +65,7 @@ struct ServiceOptions: ParsableArguments {
         }
         var sources = ConfigurationSources(file: file, environment: environment, options: try settings + more)
         sources.secretsMayBeHidden = secretsMayBeHidden
+        sources.defaultState = { try StateHome(environment: environment).folder(of: $0, gossip: gossip) }
         sources.notify = try documents.notify.map(NotifyArgument.init(reading:))
         return try sources.read { try ProfileOption(parsing: $0).load()?.lateness }
     }

@@ -29,7 +29,7 @@ struct AvailabilityTable {
         guard answer.knownSince > answer.from else { return nil }
         let since = times.format(answer.knownSince)
         return answer.isMemoryOnly
-            ? "the detector runs without a state store (--state), so this covers only the time since \(since)"
+            ? "the detector has no working state store, so this covers only the time since \(since)"
             : "the detector's history begins at \(since)"
     }
 

@@ -3,6 +3,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
 import PhiDetectorCluster
+import PhiDurableFiles
 import PhiHeartbeatProtocol
 import PhiPlatform
 import PhiProber
@@ -16,7 +17,7 @@ struct DetectCommand: AsyncParsableCommand {
         commandName: "detect",
         abstract: "Run a detector: receive heartbeats, and publish which nodes are suspected.",
         discussion: """
-            Start with 'phi detect --state DIR', which keeps what it has learned across restarts. Its page is http://127.0.0.1:7780. \
+            The detector keeps what it has learned across restarts, and logs where. Its page is http://127.0.0.1:7780. \
             For alerts, add a receiver, such as '--notify slack=URL'. --test-notify sends a test message.
 
             By default, only programs on this machine can connect. With --listen, the machines that you invite can too ('phi invite'). With '*' as the port, the detector uses any free port, \
@@ -28,8 +29,8 @@ struct DetectCommand: AsyncParsableCommand {
             has an error, the command exits with status 2.
 
             Examples:
-            phi detect --state state --notify ntfy=https://ntfy.sh/TOPIC
-            phi detect --state state --config phi.yaml
+            phi detect --notify ntfy=https://ntfy.sh/TOPIC
+            phi detect --config phi.yaml
             phi detect --probe https://shop.example.org/health --probe tcp://db-1:5432
             phi detect --level suspect=threshold=4 --level evict=threshold=auto
             """)
@@ -145,7 +146,7 @@ struct DetectCommand: AsyncParsableCommand {
         var isRefused = false
         for case (let key, let path?) in folders {
             guard let obstacle = OutputFile.obstacle(to: path) else { continue }
-            Console.note("phi: \(key): \(obstacle)")
+            Console.note("phi: \(key): \(obstacle)\(key == "state" ? "; \(adviceOnStateDirectory)" : "")")
             // The detector starts on a full disk.
             if obstacle.code != ENOSPC, obstacle.code != EDQUOT { isRefused = true }
         }

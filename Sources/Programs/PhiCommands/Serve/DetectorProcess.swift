@@ -128,6 +128,7 @@ struct DetectorProcess {
             "events": "\(endpoints.events.joined(separator: ","))",
             "control": "\(endpoints.control.joined(separator: ","))",
             "http": "\(endpoints.http.address ?? "off")",
+            "state": "\(configuration.state ?? "none")",
             "profile": "\(configuration.profile ?? "none")",
             "levels": "\(configuration.levels.map { "\($0.name)=\($0.policy)" }.joined(separator: ","))",
         ]
@@ -206,9 +207,7 @@ private struct ReloadOnHangUp: Service {
             do {
                 let effective = try read()
                 try effective.configuration.checkReload(from: current)
-                for warning in effective.warnings where !current.notifyWarnings.contains(warning) {
-                    logger.warning("\(warning)")
-                }
+                for warning in effective.warnings { logger.warning("\(warning)") }
                 var reload = effective.configuration.changes(from: current)
                 reload.refused += files.changes
                 try await apply(reload, effective)

@@ -85,7 +85,7 @@ struct GossipCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let effective = try InvalidConfiguration.reported { try options.read() }
+        let effective = try InvalidConfiguration.reported { try options.read(gossip: bind) }
         let configuration = effective.configuration
         var gossip = try gossip
         let security = configuration.security
@@ -105,7 +105,7 @@ struct GossipCommand: AsyncParsableCommand {
         guard configuration.cluster.name == nil else {
             throw ValidationError("an agent does not use etcd: remove 'cluster' from its configuration")
         }
-        var process = try await DetectorProcess(effective, from: { try options.read() }, label: "phi.gossip")
+        var process = try await DetectorProcess(effective, from: { try options.read(gossip: bind) }, label: "phi.gossip")
         process.configuration.suspicion.confirmations = confirmation.confirm
         let (access, logger) = (process.access, process.logger)
         gossip.join = try servers.secured(join, key: access.key, isInsecure: security.isInsecure)

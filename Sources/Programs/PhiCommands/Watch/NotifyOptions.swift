@@ -5,6 +5,8 @@ import PhiComparison
 import PhiConfiguration
 import PhiNotifications
 import PhiPlatform
+import PhiPlatformFoundation
+import PhiWatching
 
 /// The options of `phi watch` that make it send incidents to receivers.
 struct NotifyOptions: ParsableArguments {
@@ -12,7 +14,7 @@ struct NotifyOptions: ParsableArguments {
     var receivers: [String] = []
     @Option(
         help: ArgumentHelp(
-            "Directory that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
+            "Directory that keeps incidents and what was delivered over a restart, or 'none' (default: 'state' in the file, or one below ~/.local/state/phi).",
             valueName: "dir"))
     var state: String?
     @Flag(help: .testNotify)
@@ -28,6 +30,14 @@ struct NotifyOptions: ParsableArguments {
     func read() throws -> NotifyFile? {
         guard !receivers.isEmpty else { return nil }
         return try NotifyFile(receivers.map(NotifyArgument.init(reading:)))
+    }
+
+    /// Nil if the user wants none.
+    func stateFolder(of file: NotifyFile, reading feed: VerdictFeed) throws -> String? {
+        if let state { return state.asSwitch == false ? nil : state.expandingHome }
+        if file.statesFolder { return file.state }
+        let source = feed.clusterName.map { [$0] } ?? feed.detectors.map(\.events.absoluteAddress)
+        return try StateHome(environment: ProcessInfo.processInfo.environment).folder(ofWatcherOf: source)
     }
 }
 

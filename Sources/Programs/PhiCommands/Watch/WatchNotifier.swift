@@ -29,9 +29,9 @@ final class WatchNotifier: Sendable {
         guard let file = try InvalidConfiguration.reported(options.read) else { return nil }
         level = file.incidents.level
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
-        let folder = options.state ?? file.state
+        let folder = try options.stateFolder(of: file, reading: feed)
         lock = try folder.flatMap(Self.lock)
-        if folder == nil { for warning in file.receivers.warningsWithoutState { Console.note(warning) } }
+        if let folder { Console.note("the state of alerts is in \(folder.escapingControls)") }
         // A detector may use the same folder.
         let files = folder.map {
             AlertFiles(incidents: "\($0)/watch.incidents", ledgers: "\($0)/watch.notifications")
@@ -92,8 +92,7 @@ final class WatchNotifier: Sendable {
         }
         do { return try FileLock(path: "\(folder)/watch.lock") } catch {
             if error.isDiskFull { return nil }
-            throw UnusableFolder(
-                folder: folder, reason: error.reason(ifInUse: "another 'phi watch' uses it; give each its own"))
+            throw UnusableFolder(folder: folder, reason: error.reason(ifInUse: "another 'phi watch' uses it"))
         }
     }
 }
@@ -101,5 +100,7 @@ final class WatchNotifier: Sendable {
 private struct UnusableFolder: Error, CustomStringConvertible {
     let folder: String
     let reason: String
-    var description: String { "cannot use the state directory \(folder.escapingControls): \(reason)" }
+    var description: String {
+        "cannot use the state directory \(folder.escapingControls): \(reason); \(adviceOnStateDirectory)"
+    }
 }

@@ -118,7 +118,7 @@ export const legend = () => Object.entries({ trusted: '', ...PARTS, empty: 'not 
 
 /** @param {Period} period */
 export const coverage = (period) => (period.memory_only
-  ? `The detector has no working state store (--state), so the bars cover only its present run, since ${time(period.known_since)}.` : '');
+  ? `The detector has no working state store, so the bars cover only its present run, since ${time(period.known_since)}.` : '');
 
 /** Runs a request again and again, sooner after a change, and less often if it is slow. A hidden tab asks nothing. */
 export class Refresher {

@@ -93,7 +93,7 @@ export function open(parameters) {
       update($('past'), ...entries.flatMap((entry) => rows(entry, changes, parameters.event)));
       update($('history-note'), `${counted(entries.length, 'event')}, the oldest first${isLast ? '' : '; more follow'}.`,
         parameters.node ? ' Clear the field Nodes to see downtimes of the detector.' : '',
-        isMemoryOnly ? ' Without --state, the detector has no events from before its start.' : '');
+        isMemoryOnly ? ' Without a state store, the detector has no events from before its start.' : '');
       [$('later').hidden, from] = [isLast, end];
       $('past').querySelector('[aria-current] a')?.focus();
     } catch (error) {

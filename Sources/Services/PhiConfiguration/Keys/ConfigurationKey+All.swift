@@ -296,14 +296,13 @@ extension ConfigurationKey {
                     "--state",
                     help: """
                         Directory in which the detector persists its events, learned state, and changes by operators, or \
-                        'none' (default).
+                        'none' for a trial (default: ~/.local/state/phi/detector-PORT, or STATE_DIRECTORY under systemd).
                         """, example: "none")
             ],
             meaning: """
-                Directory of the state store, or `none`. The detector persists its events (as many as `limits.events`), \
-                what it learned about each node, and changes made with `phi tune` and `phi pause`. The directory is \
-                created if it does not exist. Only one detector at a time can use it.
-                """),
+                The directory in which the detector persists its events, what it has learned, and changes made with \
+                `phi tune` and `phi pause`. With `none`, a restart forgets all that.
+                """, default: "[see below](#the-state-directory)"),
         .init(
             "record",
             .optional(

@@ -20,7 +20,7 @@ extension ConfigurationKey {
             .init(
                 "limits.history", .duration(\.limits.history),
                 meaning: """
-                    How long availability, and with `state` `phi history`, can look back. First heartbeats of new nodes are \
+                    How long availability and `phi history` can look back. First heartbeats of new nodes are \
                     kept as one number per group and second.
                     """),
             .init(

@@ -59,13 +59,13 @@ extension ConfigurationKey {
             .text(
                 "--listen",
                 help:
-                    "IP address, 0.0.0.0, or name at which invited machines connect ('phi invite'). It needs --state.",
+                    "IP address, 0.0.0.0, or name at which invited machines connect ('phi invite').",
                 example: "192.0.2.1")
         ],
         meaning: """
             IP address at which [invited machines](../how-to/add-machines.md) connect, with keys. It takes three ports, from 7710 or the \
             stated one on. With `0.0.0.0` or a name, the detector listens at all addresses of its machine. \
-            It needs `state`, and changes nothing about the other endpoints.
+            It changes nothing about the other endpoints.
             """)
 
     static let insecure = ConfigurationKey(
@@ -109,7 +109,7 @@ extension ConfigurationBuilder {
     fileprivate mutating func checkListen() {
         guard let address = configuration.security.listen, let location = locations["listen"] else { return }
         if configuration.state == nil {
-            report(location, "listen needs a state directory for the detector's key: add --state DIR")
+            report(location, "listen needs a state directory for the detector's key, but state is none")
         }
         let clash = (configuration.heartbeats + configuration.events + configuration.control).first { endpoint in
             address.endpoints.contains { $0.port == endpoint.port }

@@ -34,10 +34,6 @@ extension ConfigurationKey {
     )
 }
 
-extension ServiceConfiguration {
-    package var notifyWarnings: [String] { state == nil ? notify.warningsWithoutState : [] }
-}
-
 extension Receiver {
     /// For a printed configuration.
     fileprivate var withoutSecrets: [(key: String, value: String)] {

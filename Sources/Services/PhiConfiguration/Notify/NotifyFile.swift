@@ -7,7 +7,9 @@ package struct NotifyFile: Hashable, Sendable {
     package let incidents: IncidentSettings
     /// The URL of a detector's live page; nil unless the file names one.
     package let page: String?
-    /// The state folder.
+    /// Whether the file has the key `state`.
+    package let statesFolder: Bool
+    /// The state folder that the file names.
     package let state: String?
 
     /// Checks each key by itself, since the levels are those of another process.
@@ -18,6 +20,7 @@ package struct NotifyFile: Hashable, Sendable {
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
         page = builder.configuration.externalURL.resolved(servingAt: nil)
+        statesFolder = builder.locations["state"] != nil
         state = builder.configuration.state
     }
 }

@@ -11,6 +11,8 @@ package struct ConfigurationSources: Sendable {
     /// Whether a receiver's file that cannot be read is no mistake. The receivers are then unfit for sending.
     package var secretsMayBeHidden = false
     package var notify: [NotifyArgument] = []
+    /// Gives the state directory of a configuration that states none.
+    package var defaultState: @Sendable (ServiceConfiguration) throws -> String? = { _ in nil }
 
     /// Maximum size of a file in bytes. The names of tens of thousands of nodes fit.
     package static let maxFileSize = 1 << 20
@@ -49,6 +51,11 @@ package struct ConfigurationSources: Sendable {
         let warnings = builder.parse(environment: environment)
         for argument in notify { builder.parse(argument) }
         for option in options { builder.parse(option.written) }
+        if builder.locations["state"] == nil {
+            do { builder.configuration.state = try defaultState(builder.configuration) } catch {
+                builder.report(.variable("HOME"), "\(error)")
+            }
+        }
         builder.finish(lateness: lateness)
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         builder.configuration.provenance.file = file.flatMap { LoadedFile(path: $0.name, contents: $0.contents) }
@@ -56,8 +63,7 @@ package struct ConfigurationSources: Sendable {
         return EffectiveConfiguration(
             builder,
             warnings: warnings + builder.configuration.timeoutWarnings
-                + builder.configuration.limits.warnings + builder.configuration.incidentWarnings
-                + builder.configuration.notifyWarnings)
+                + builder.configuration.limits.warnings + builder.configuration.incidentWarnings)
     }
 
     /// Checks the options alone, each by itself.

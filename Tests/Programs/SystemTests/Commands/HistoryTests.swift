@@ -49,7 +49,7 @@ extension SystemTests {
 
         @Test func `comes from memory without a state store, and says so`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                let detector = try await bed.detector("--state", "none")
                 let watch = try await bed.watch(detector)
                 _ = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
@@ -57,7 +57,7 @@ extension SystemTests {
                 #expect(try await program.exit() == 0)
                 let joins = program.output.filter { $0.contains("first_heartbeats") && $0.contains("lab") }
                 #expect(!joins.isEmpty && program.output.contains { $0.contains("detector-started") })
-                #expect(program.errors.contains { $0.contains("runs without --state") })
+                #expect(program.errors.contains { $0.contains("runs with --state none") })
             }
         }
     }

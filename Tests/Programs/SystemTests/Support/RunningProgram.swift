@@ -34,6 +34,7 @@ final class RunningProgram: Sendable, CustomStringConvertible {
         // Programs under test must not see the variables of these tests, or a configuration of the user who runs them.
         process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("PHI_") }
             .merging(TestKeys.environment) { $1 }
+            .merging(["XDG_STATE_HOME": folder.appendingPathComponent("state-home").path, "STATE_DIRECTORY": ""]) { $1 }
         process.standardInput = FileHandle.nullDevice
         let (output, errors) = (Pipe(), Pipe())
         (process.standardOutput, process.standardError) = (output, errors)

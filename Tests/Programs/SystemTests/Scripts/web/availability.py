@@ -54,7 +54,7 @@ def kill(run):
 
 def memory(run):
     """without a state store it covers the present run, and says so"""
-    detector = HTTPDetector(run)
+    detector = HTTPDetector(run, "--state=none")
     assert "no selected node was watched" in history(run, detector).stdout
     detector.announce([f"{name}/{name}" for name in UNUSUAL_NAMES] + ["web/a", "web/b"])
     detector.phi("pause", "web/a", "--for=1h")
@@ -64,7 +64,7 @@ def memory(run):
     assert answer["total"]["bar"]["paused_seconds"] == [0] * 5 + [answer["total"]["paused_seconds"]] and answer["total"]["paused_seconds"] > 0
     done = history(run, detector, "--group=web")
     assert [line.split()[0] for line in done.stdout.splitlines()] == ["level", "NODE", "web/*", "web/a", "web/b"], done
-    assert "100%" in done.stdout and "without a state store" in done.stderr
+    assert "100%" in done.stdout and "no working state store" in done.stderr
     printed = json.loads(history(run, detector, "--json", "--node=web/b", "--level=evict").stdout)
     assert printed == detector.get("availability", node="web/b", level="evict", **{key: printed[key] for key in ("from", "to")})
     for query, words in [
