@@ -51,18 +51,19 @@ let core: [Target] = [
         folder: "PhiAccrual",
         settings: .detecting),
     .module(
-        .core, "PhiHeartbeatProtocol",
+        .core, "PhiEvents",
         ["PhiAccrual", "PhiBasics", "PhiHeartbeatFormat", "PhiPlatform", "PhiPlatformFoundation"]),
-    .module(.core, "PhiGossip", ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol"], settings: .computing),
-    .module(.core, "PhiTuning", ["PhiAccrual", "PhiHeartbeatProtocol"], settings: .computing),
+    .module(.core, "PhiRequests", ["PhiAccrual", "PhiEvents"]),
+    .module(.core, "PhiGossip", ["PhiAccrual", "PhiBinaryCoding", "PhiEvents"], settings: .computing),
+    .module(.core, "PhiTuning", ["PhiAccrual", "PhiEvents", "PhiRequests"], settings: .computing),
     .module(
         .core, "PhiIncidents",
-        ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiTuning", .heap, .ordered],
+        ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", "PhiTuning", .heap, .ordered],
         settings: .computing),
     .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiCIdn", "PhiDurableFiles", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
     .target(
-        name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiHeartbeatProtocol", "PhiPlatformFoundation"],
+        name: "PhiNetworkProfiles", dependencies: ["PhiAccrual", "PhiEvents", "PhiPlatformFoundation"],
         path: "Models",
         exclude: ["Lifecycle", "README.md"], resources: [.embedInCode("Network")], swiftSettings: .strict),
 ]
@@ -75,24 +76,25 @@ let clients: [Target] = [
             "PhiZeroMQ",
         ]),
     .module(
-        .clients, "PhiClient", ["PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiZeroMQ"],
+        .clients, "PhiClient",
+        ["PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiInvitations", "PhiRequests", "PhiZeroMQ"],
         folder: "PhiClient",
         settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .logging, .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle], folder: "PhiClientLifecycle"),
     .module(
         .clients, "PhiEventHooks",
-        ["PhiAccrual", "PhiChildProcesses", "PhiClient", "PhiDurableFiles", "PhiHeartbeatProtocol", "PhiPlatform"]),
+        ["PhiAccrual", "PhiChildProcesses", "PhiClient", "PhiDurableFiles", "PhiEvents", "PhiPlatform"]),
     .module(
         .clients, "PhiNotifications",
         [
             "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiCivilTime", "PhiCSodium", "PhiCurl",
-            "PhiDurableFiles",
-            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiPlatform", "PhiPlatformFoundation", "PhiZeroMQ",
+            "PhiDurableFiles", "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiRequests", "PhiZeroMQ",
         ], settings: .computing),
     .module(
         .clients, "PhiLoadGenerator",
-        ["HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiZeroMQ"]),
+        ["HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiZeroMQ"]),
 ]
 
 let analysis: [Target] = [
@@ -105,7 +107,7 @@ let analysis: [Target] = [
     .module(
         .analysis, "PhiEvaluation",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiHeartbeatProtocol", "PhiPlatform", "PhiRecordings",
+            "PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiPlatform", "PhiRecordings", "PhiRequests",
             "PhiTraces", "PhiTuning",
         ],
         settings: .computing),
@@ -118,96 +120,92 @@ let analysis: [Target] = [
         settings: .computing),
     .module(
         .analysis, "PhiSimulation",
-        ["PhiAccrual", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol", "PhiPlainText", .heap],
+        ["PhiAccrual", "PhiCMath", "PhiEvaluation", "PhiEvents", "PhiGossip", "PhiPlainText", .heap],
         settings: .computing),
     .module(
         .analysis, "PhiPlanning",
         [
-            "PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiGossip", "PhiHeartbeatProtocol",
-            "PhiSimulation", "PhiTraces",
+            "PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiEvents", "PhiGossip", "PhiSimulation",
+            "PhiTraces",
         ],
         settings: .computing),
     .module(.analysis, "PhiCharts", ["PhiCMath"]),
     .module(
-        .analysis, "PhiArrivalReport", ["PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiHeartbeatProtocol"]),
+        .analysis, "PhiArrivalReport",
+        ["PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiEvents", "PhiRequests"]),
     .module(
         .analysis, "PhiComparisonReport",
-        ["PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiComparison", "PhiEvaluation", "PhiHeartbeatProtocol"]),
+        ["PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiComparison", "PhiEvaluation", "PhiEvents"]),
 ]
 
 let services: [Target] = [
     .module(
         .services, "PhiRoles",
         [
-            "PhiAccrual", "PhiCSodium", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlainText", "PhiPlatform",
+            "PhiAccrual", "PhiCSodium", "PhiEvents", "PhiInvitations", "PhiPlainText", "PhiPlatform", "PhiRequests",
             "PhiZeroMQ",
         ]),
     .module(
         .services, "PhiReceivingService",
         [
-            "PhiAccrual", "PhiCListenerHooks", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiInvitations", "PhiPlatform",
-            "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
+            "PhiAccrual", "PhiCListenerHooks", "PhiEventLoop", "PhiEvents", "PhiInvitations", "PhiPlatform",
+            "PhiRequests", "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiConfiguration",
         [
-            "PhiAccrual", "PhiCivilTime", "PhiCYaml", "PhiDurableFiles", "PhiHeartbeatProtocol", "PhiIncidents",
-            "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiPlatform",
-            "PhiPlatformFoundation", "PhiProbes", "PhiRoles", "PhiZeroMQ",
+            "PhiAccrual", "PhiCivilTime", "PhiCYaml", "PhiDurableFiles", "PhiEvents", "PhiIncidents", "PhiInvitations",
+            "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiProbes", "PhiRequests", "PhiRoles", "PhiZeroMQ",
         ], folder: "PhiConfiguration", settings: .cold),
     .module(
         .services, "PhiStateStore",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiCSQLite", "PhiCZlib", "PhiDurableFiles", "PhiHeartbeatProtocol",
-            "PhiPlatform", "PhiPlatformFoundation", .deque,
+            "PhiAccrual", "PhiBinaryCoding", "PhiCSQLite", "PhiCZlib", "PhiDurableFiles", "PhiEvents", "PhiPlatform",
+            "PhiPlatformFoundation", .deque,
         ], settings: .computing),
     .module(
         .services, "PhiDetectorService",
         [
             "PhiAccrual", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation", "PhiEventLoop",
-            "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
-            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiStateStore", "PhiTuning", "PhiZeroMQ", .deque,
-            .heap, .logging, .ordered, .serviceLifecycle,
+            "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiStateStore", "PhiTuning",
+            "PhiZeroMQ", .deque, .heap, .logging, .ordered, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiDetectorHTTP",
         [
             "PhiAccrual", "PhiArrivalReport", "PhiCharts", "PhiClient", "PhiConfiguration", "PhiDetectorService",
-            "PhiEvaluation", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlainText", "PhiPlatform",
-            "PhiReceivingService", "PhiRoles",
-            .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTP1, .nioHTTPTypes, .nioPosix,
+            "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiPlainText", "PhiPlatform", "PhiReceivingService",
+            "PhiRequests", "PhiRoles", .httpTypes, .hummingbird, .logging, .nioCore, .nioHTTP1, .nioHTTPTypes,
+            .nioPosix,
         ], exclude: ["Page"], plugins: ["PhiEmbedPage"]),
     .module(
         .services, "PhiDetectorCluster",
         [
             "HeartbeatPublisher", "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiCurl", "PhiDetectorService",
-            "PhiDurableFiles", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations",
-            "PhiNotifications",
-            "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRoles", "PhiStateStore",
-            "PhiZeroMQ",
-            .deque,
-            .logging, .serviceLifecycle,
+            "PhiDurableFiles", "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiInvitations", "PhiNotifications",
+            "PhiPlainText", "PhiPlatform", "PhiPlatformFoundation", "PhiReceivingService", "PhiRequests", "PhiRoles",
+            "PhiStateStore", "PhiZeroMQ", .deque, .logging, .serviceLifecycle,
         ], settings: .computing),
     .module(
         .services, "PhiHeartbeatRelay",
         [
-            "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiReceivingService", "PhiZeroMQ",
-            .logging, .serviceLifecycle,
+            "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiPlatform", "PhiReceivingService", "PhiZeroMQ", .logging,
+            .serviceLifecycle,
         ]),
     .module(
         .services, "PhiProber",
         [
             "HeartbeatPublisher", "PhiAccrual", "PhiCAres", "PhiCCurl", "PhiChildProcesses", "PhiCurl",
-            "PhiDurableFiles",
-            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiZeroMQ",
-            .logging,
-            .serviceLifecycle,
+            "PhiDurableFiles", "PhiEventLoop", "PhiEvents", "PhiPlatform", "PhiProbes", "PhiReceivingService",
+            "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiGossipService",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiDurableFiles", "PhiEventLoop", "PhiGossip", "PhiHeartbeatProtocol",
-            "PhiReceivingService", "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "PhiAccrual", "PhiDurableFiles", "PhiEventLoop", "PhiEvents", "PhiGossip",
+            "PhiReceivingService", "PhiRequests", "PhiRoles", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .plugin(name: "PhiEmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
 ]
@@ -230,8 +228,8 @@ let programs: [Target] = [
         .programs, "PhiWatching",
         [
             "PhiAccrual", "PhiArrivalReport", "PhiClient", "PhiCommandSupport", "PhiConfiguration",
-            "PhiDetectorCluster", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop",
-            "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiRecordings",
+            "PhiDetectorCluster", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop", "PhiEvents",
+            "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiRecordings", "PhiRequests",
             "PhiTraces", "PhiZeroMQ",
         ]),
     .module(
@@ -240,11 +238,10 @@ let programs: [Target] = [
             "HeartbeatPublisher", "PhiAccrual", "PhiArrivalReport", "PhiChildProcesses", "PhiCivilTime", "PhiClient",
             "PhiCommandSupport", "PhiComparison", "PhiComparisonReport", "PhiConfiguration", "PhiDetectorCluster",
             "PhiDetectorHTTP", "PhiDetectorService", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks",
-            "PhiEventLoop", "PhiGossip", "PhiGossipService", "PhiHeartbeatProtocol", "PhiHeartbeatRelay",
-            "PhiInvitations", "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications",
-            "PhiPlainText", "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes",
-            "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces",
-            "PhiTuning",
+            "PhiEventLoop", "PhiEvents", "PhiGossip", "PhiGossipService", "PhiHeartbeatRelay", "PhiInvitations",
+            "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications", "PhiPlainText",
+            "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes", "PhiReceivingService",
+            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces", "PhiTuning",
             "PhiWatching", "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
         ], folder: "PhiCommands", settings: .cold),
     .program("phi", ["PhiCommands", "PhiCommandSupport", "PhiCReplacements"]),
@@ -269,12 +266,12 @@ let tests: [Target] = [
     .tests(.base, "ZeroMQTests", ["PhiEventLoop", "PhiPlatform", "PhiSocketTestSupport", "PhiZeroMQ"]),
     .tests(
         .core, "GossipTests",
-        ["PhiAccrual", "PhiGossip", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"]),
-    .tests(.core, "HeartbeatProtocolTests", ["PhiAccrual", "PhiHeartbeatProtocol", "PhiTestSupport"]),
+        ["PhiAccrual", "PhiEvents", "PhiGossip", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"]),
+    .tests(.core, "ProtocolTests", ["PhiAccrual", "PhiEvents", "PhiRequests", "PhiTestSupport"]),
     .tests(
         .core, "IncidentsTests",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNetworkProfiles",
+            "PhiAccrual", "PhiBinaryCoding", "PhiEvents", "PhiIncidents", "PhiNetworkProfiles", "PhiRequests",
             "PhiSimulation", "PhiTestSupport", "PhiTuning",
         ],
         exclude: ["Golden"]),
@@ -285,13 +282,13 @@ let tests: [Target] = [
     .tests(.core, "ProbesTests", ["PhiAccrual", "PhiHeartbeatFormat", "PhiProbes", "PhiTestSupport"]),
     .tests(
         .clients, "EventHooksTests",
-        ["PhiAccrual", "PhiChildProcesses", "PhiEventHooks", "PhiHeartbeatProtocol", "PhiTestSupport"]),
+        ["PhiAccrual", "PhiChildProcesses", "PhiEventHooks", "PhiEvents", "PhiTestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher", "PhiBasics"]),
     .tests(.clients, "LoadGeneratorTests", ["PhiAccrual", "PhiLoadGenerator"]),
     .tests(
         .clients, "NotificationsTests",
-        ["PhiAccrual", "PhiCurl", "PhiHeartbeatProtocol", "PhiIncidents", "PhiNotifications", "PhiTestSupport"]),
-    .tests(.clients, "PhiClientTests", ["PhiAccrual", "PhiClient", "PhiHeartbeatProtocol", "PhiTestSupport"]),
+        ["PhiAccrual", "PhiCurl", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiTestSupport"]),
+    .tests(.clients, "PhiClientTests", ["PhiAccrual", "PhiClient", "PhiEvents", "PhiTestSupport"]),
     .tests(.analysis, "ChartsTests", ["PhiAccrual", "PhiCharts", "PhiTestSupport"]),
     .tests(
         .analysis, "ComparisonReportTests",
@@ -305,7 +302,7 @@ let tests: [Target] = [
     .tests(
         .analysis, "EvaluationTests",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiEvaluation", "PhiHeartbeatProtocol", "PhiRecordings", "PhiTestSupport",
+            "PhiAccrual", "PhiBinaryCoding", "PhiEvaluation", "PhiRecordings", "PhiRequests", "PhiTestSupport",
             "PhiTraces", "PhiTuning",
         ], exclude: ["Fixtures"]),
     .tests(
@@ -320,25 +317,25 @@ let tests: [Target] = [
         exclude: ["Golden"]),
     .tests(
         .analysis, "SimulationTests",
-        ["PhiAccrual", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiSimulation", "PhiTestSupport"],
+        ["PhiAccrual", "PhiEvents", "PhiNetworkProfiles", "PhiRequests", "PhiSimulation", "PhiTestSupport"],
         exclude: ["Scenarios"]),
     .tests(.analysis, "TracesTests", ["PhiAccrual", "PhiCZlib", "PhiTestSupport", "PhiTraces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
         [
-            "PhiAccrual", "PhiConfiguration", "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiNotifications",
-            "PhiPlatform", "PhiProbes", "PhiTestSupport",
+            "PhiAccrual", "PhiConfiguration", "PhiEvents", "PhiNetworkProfiles", "PhiNotifications", "PhiPlatform",
+            "PhiProbes", "PhiRequests", "PhiTestSupport",
         ]),
     .tests(
         .services, "DetectorClusterTests",
         [
-            "PhiAccrual", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiHeartbeatProtocol",
-            "PhiIncidents", "PhiNotifications", "PhiStateStore", "PhiTestSupport",
+            "PhiAccrual", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents", "PhiIncidents",
+            "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
         [
-            "PhiAccrual", "PhiConfiguration", "PhiDetectorHTTP", "PhiDetectorService", "PhiHeartbeatProtocol",
+            "PhiAccrual", "PhiConfiguration", "PhiDetectorHTTP", "PhiDetectorService", "PhiEvents", "PhiRequests",
             "PhiRoles", "PhiTestSupport", .nioCore, .nioEmbedded,
         ],
         exclude: ["Golden"]),
@@ -347,43 +344,41 @@ let tests: [Target] = [
         [
             "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiBinaryCoding",
             "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
-            "PhiEventLoop", "PhiHeartbeatProtocol", "PhiHeartbeatRelay", "PhiIncidents", "PhiNetworkProfiles",
-            "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRoles", "PhiSimulation",
-            "PhiStateStore",
-            "PhiTestSupport",
-            "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
+            "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents", "PhiNetworkProfiles", "PhiPlatform",
+            "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation",
+            "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiHeartbeatRelay",
-            "PhiReceivingService", "PhiTestSupport", "PhiZeroMQ", .logging,
+            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiReceivingService",
+            "PhiTestSupport", "PhiZeroMQ", .logging,
         ]),
-    .tests(.services, "RolesTests", ["PhiAccrual", "PhiHeartbeatProtocol", "PhiInvitations", "PhiRoles", "PhiZeroMQ"]),
+    .tests(.services, "RolesTests", ["PhiAccrual", "PhiEvents", "PhiInvitations", "PhiRoles", "PhiZeroMQ"]),
     .tests(
         .services, "StateStoreTests",
-        ["PhiAccrual", "PhiBinaryCoding", "PhiHeartbeatProtocol", "PhiPlatform", "PhiStateStore", "PhiTestSupport"],
+        ["PhiAccrual", "PhiBinaryCoding", "PhiEvents", "PhiPlatform", "PhiStateStore", "PhiTestSupport"],
         exclude: ["Golden"]),
     .tests(
         .programs, "FuzzTests",
         [
             "PhiAccrual", "PhiBinaryCoding", "PhiCivilTime", "PhiCommands", "PhiConfiguration", "PhiDetectorCluster",
-            "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks", "PhiGossip",
-            "PhiHeartbeatProtocol", "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications",
-            "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRoles", "PhiSimulation", "PhiStateStore",
-            "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
+            "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks", "PhiEvents", "PhiGossip",
+            "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiProbes",
+            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTraces",
+            "PhiZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",
         [
             "PhiAccrual", "PhiCivilTime", "PhiClient", "PhiCommands", "PhiCommandSupport", "PhiConfiguration",
-            "PhiHeartbeatProtocol", "PhiNetworkProfiles", "PhiPlanning", "PhiWatching", .argumentParser,
+            "PhiEvents", "PhiNetworkProfiles", "PhiPlanning", "PhiRequests", "PhiWatching", .argumentParser,
         ]),
     .tests(
         .programs, "SystemTests",
         [
             "phi", "PhiAccrual", "PhiBinaryCoding", "PhiChildProcesses", "PhiClient", "PhiComparison",
-            "PhiConfiguration", "PhiCSerialTests", "PhiHeartbeatProtocol", "PhiPlatform", "PhiRecordings",
+            "PhiConfiguration", "PhiCSerialTests", "PhiEvents", "PhiPlatform", "PhiRecordings", "PhiRequests",
             "PhiStateStore", "PhiTestSupport", "PhiZeroMQ",
         ], exclude: ["Scripts"]),
 ]
@@ -434,13 +429,13 @@ if Context.environment["PHI_BENCHMARKS"] != nil {
         .executableTarget(
             name: "Heartbeats",
             dependencies: [
-                "Floors", "PhiAccrual", "PhiHeartbeatProtocol", .product(name: "Benchmark", package: "benchmark"),
+                "Floors", "PhiAccrual", "PhiEvents", .product(name: "Benchmark", package: "benchmark"),
             ],
             path: "tools/benchmarks/Benchmarks/Heartbeats",
             plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")]),
         .executableTarget(
             name: "Service",
-            dependencies: ["PhiAccrual", "PhiClient", "PhiEventLoop", "PhiHeartbeatProtocol", "PhiZeroMQ"],
+            dependencies: ["PhiAccrual", "PhiClient", "PhiEventLoop", "PhiEvents", "PhiZeroMQ"],
             path: "tools/benchmarks/Service"),
     ]
 }

@@ -1,6 +1,6 @@
 import PhiCharts
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // What the charts of the live page, of a replay, and of a comparison share.
 

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiCharts
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The charts of one live node.
 package struct NodeCharts {

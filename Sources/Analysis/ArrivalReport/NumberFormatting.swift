@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Number formats of charts and reports.
 package enum NumberFormatting {

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiCharts
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A replay as one self-contained HTML document.
 package struct ReplayPage {

@@ -3,7 +3,7 @@ import PhiArrivalReport
 import PhiCharts
 import PhiComparison
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The promised share of gaps for each φ against the observed share.
 enum CalibrationChart {

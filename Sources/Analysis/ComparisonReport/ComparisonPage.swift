@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A comparison as one self-contained HTML document: tables and charts, without external resources or scripts.
 package struct ComparisonPage: Sendable {

@@ -1,7 +1,7 @@
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// φ before, during, and after a mistake; below it the heartbeats and the deadlines of each detector.
 enum EpisodeChart {

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The observed distribution of gaps, and the distribution that each detector expects.
 enum GapChart {

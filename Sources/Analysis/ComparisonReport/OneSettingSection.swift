@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// One setting for all traces of a part: the table, a chart of the baselines' curves, and the figures of each trace.
 struct OneSettingSection {

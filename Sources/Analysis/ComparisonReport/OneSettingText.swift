@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The cells and sentences of a `OneSettingTable`, so that the terminal and the page say the same.
 package struct OneSettingText {

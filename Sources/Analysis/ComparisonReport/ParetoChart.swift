@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The trade-off of each detector on one trace: mistake rate against mean timeout.
 enum ParetoChart {

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The summary of one part of a comparison.
 struct Summary {

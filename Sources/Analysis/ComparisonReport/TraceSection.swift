@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCharts
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// All charts of one trace.
 struct TraceSection {

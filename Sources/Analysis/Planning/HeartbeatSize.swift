@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCMath
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The bytes of heartbeats on their way, as IP packets.
 package struct HeartbeatSize: Hashable, Sendable {

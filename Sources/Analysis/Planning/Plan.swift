@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What intervals and policies give, and what they cost, before anything is deployed.
 package struct Plan: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCharts
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A plan as a self-contained HTML document: missed budgets, a chart of detection time against interval for each network, and the rows.
 package struct PlanPage: Sendable {

@@ -1,6 +1,6 @@
 import PhiClient
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The file of `phi watch --cursor`: a watcher that starts again goes on where the last one ended.
 package final class CursorFile: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Suspects the detector itself when it cannot judge for some time, and trusts it when it can again.

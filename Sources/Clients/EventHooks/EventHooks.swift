@@ -1,7 +1,7 @@
 import Dispatch
 import PhiChildProcesses
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import Synchronization
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Decides for which events of a feed a command runs. Pure.
 package struct HookSelection: Sendable {

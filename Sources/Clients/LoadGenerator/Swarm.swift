@@ -1,7 +1,7 @@
 import HeartbeatPublisher
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// Publishes heartbeats of many nodes according to a plan: a load, and the ground truth to evaluate detectors against.

@@ -1,5 +1,5 @@
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// The name of an installation in the keys of its alerts. Senders share an alert only if they have the same scope.

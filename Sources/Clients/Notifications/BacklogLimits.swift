@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Which ended alerts a ledger drops, so that a receiver that fails costs bounded memory and time. An open alert is never dropped.
 enum BacklogLimits {

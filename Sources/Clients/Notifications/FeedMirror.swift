@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiRequests
 
 /// A subscriber's copy of the verdicts in a feed: that of a detector, a quorum, or a cluster. It turns the feed into the inputs of an
 /// `IncidentTracker`. Pure.

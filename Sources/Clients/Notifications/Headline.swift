@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension Delivery {
     /// The first line of a text, which may be all that a phone shows. It says what is down, or back.

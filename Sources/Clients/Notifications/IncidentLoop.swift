@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiDurableFiles
 import PhiEventLoop
 import PhiIncidents
+import PhiRequests
 import PhiZeroMQ
 
 /// What an `IncidentLoop` needs of the program that it runs in: a detector, or a subscriber. All calls come from the loop's thread.

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// What a receiver is told about one alert.

@@ -2,8 +2,9 @@ import Dispatch
 import PhiAccrual
 import PhiDurableFiles
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 import Synchronization
 
 /// Keeps receivers up to date with incidents.

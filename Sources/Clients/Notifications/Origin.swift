@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The installation that sends a message.
 package struct Origin: Hashable, Sendable {

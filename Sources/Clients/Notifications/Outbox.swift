@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiRequests
 
 /// Decides when one receiver gets what its ledger says it lacks.
 ///

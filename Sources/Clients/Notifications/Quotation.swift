@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Makes the answer of a receiver fit for a log: one short line, without markup and without secrets.
 enum Quotation {

@@ -1,6 +1,6 @@
 import PhiCivilTime
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Where notifications go: one item of the configuration's `notify`.
 package struct Receiver: Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Writes times in the zone of a receiver's people.
 struct ReceiverClock {

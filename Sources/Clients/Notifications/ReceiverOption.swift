@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// One key of a receiver in the configuration. The configuration reads the YAML and the files, and the option checks the value.

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiRequests
 
 /// Compares the incidents with what each receiver has acknowledged, and says what to send next.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// One message about all alerts of a receiver that are still firing. It is due when one of them has not been mentioned for an interval.
 ///

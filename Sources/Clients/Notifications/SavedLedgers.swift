@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The part of an `Alert` that outlasts a restart.
 struct AlertRecord: Hashable, Sendable {

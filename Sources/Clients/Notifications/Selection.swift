@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// Which nodes a receiver follows. Each node is matched by its own present labels.

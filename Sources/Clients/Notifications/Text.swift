@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// A delivery in words for people, without markup.

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension EventMessage {
     /// The event as environment variables for a command. Every variable is always set, and empty if it does not apply:

@@ -1,7 +1,8 @@
 @_exported import PhiAccrual
-@_exported import PhiHeartbeatProtocol
+@_exported import PhiEvents
 // What the public functions of this module take and return.
 @_exported import PhiInvitations
+@_exported import PhiRequests
 
 @_exported import struct PhiZeroMQ.CurvePublicKey
 @_exported import struct PhiZeroMQ.CurveSecretKey

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Orders a subscriber's view of the feed: no event is delivered twice, and none is missing without a report of it.
 ///

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
+import PhiRequests
 import PhiZeroMQ
 
 /// The topics of one level, or of one group at this level. A subscriber of these receives no other events.

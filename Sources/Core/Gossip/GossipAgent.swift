@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// One agent of a cluster without a coordinator. It raises its own heartbeat counter, and exchanges counters with random peers.
 ///

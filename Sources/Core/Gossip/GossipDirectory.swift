@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What an agent says of itself once: its name and labels, and where it is reached.
 package struct GossipPeer: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What the caller does after a step of an agent.
 package struct GossipEffects: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // The bytes of a message. Numbers are little-endian, lists begin with their count.
 //

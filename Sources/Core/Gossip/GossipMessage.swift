@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What one agent sends to another, without the name of the cluster.
 package struct GossipMessage: Hashable, Sendable {

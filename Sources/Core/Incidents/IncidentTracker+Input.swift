@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiRequests
 
 extension IncidentTracker {
     /// All that a tracker can learn, apart from the passing of time.

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
+import PhiRequests
 
 /// Turns verdicts into incidents: one for each cause.
 ///

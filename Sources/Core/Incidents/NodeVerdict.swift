@@ -1,5 +1,5 @@
 import PhiAccrual
-@_exported import PhiHeartbeatProtocol
+@_exported import PhiEvents
 import PhiTuning
 
 /// The present verdict on a node at one level, with what incidents need of its evidence.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Suggests longer timeouts for nodes that are suspected again and again, and come back by themselves. Pure.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The suspicions of the first level in some period, and what longer timeouts would have made of them.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A shorter minimum timeout for slow nodes that have long been punctual.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// What a new policy does that its user may not expect. `tune`, what-if, and a replay all warn with it.
 package struct PolicyRisks: Sendable {

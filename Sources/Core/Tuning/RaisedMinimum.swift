@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The settings that give some nodes a minimum timeout at the first level, whatever their policies are.
 struct RaisedMinimum {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What tuning and alerts need of an event that begins, confirms, or ends a suspicion. Durations are seconds.
 package enum SuspicionChange: Hashable, Sendable {

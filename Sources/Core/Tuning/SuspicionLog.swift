@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A process that was suspected, and never heard again.
 package struct Death: Sendable {

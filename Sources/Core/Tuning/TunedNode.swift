@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What tuning needs to know of a node at present, at the first level. Durations are seconds.
 package struct TunedNode: Sendable {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiNodeCommands
 
 package struct Phi: AsyncParsableCommand {

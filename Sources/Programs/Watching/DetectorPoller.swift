@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiPlatform
+import PhiRequests
 import Synchronization
 
 /// Asks detectors, every few seconds, for what incidents need and their feeds lack.

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// Formats an event as one line of text.
 package struct EventText: Sendable {

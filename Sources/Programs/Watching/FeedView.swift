@@ -3,7 +3,7 @@ import PhiClient
 import PhiCommandSupport
 import PhiDetectorCluster
 import PhiEventHooks
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Shows a feed to people and programs, and passes its events to hooks.

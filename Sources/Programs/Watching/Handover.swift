@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Keeps a watcher that turns to another detector from running its commands again. Pure.
 ///

@@ -1,6 +1,7 @@
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// Prints pages of a detector's history.
 package struct HistoryView {

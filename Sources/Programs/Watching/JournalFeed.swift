@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiZeroMQ
 
 /// Reads the verdicts of a cluster from one of its detectors, without access to etcd. If that one fails, it turns to the next.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension MemberLine {
     /// - Parameter times: Nil for JSON.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlainText
 import PhiRecordings
 import PhiTraces

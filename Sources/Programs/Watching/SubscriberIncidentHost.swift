@@ -2,10 +2,11 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
 import PhiPlatform
+import PhiRequests
 import Synchronization
 
 /// Connects the `IncidentLoop` of a subscriber with its feed and its detectors, which speak from their own threads.

@@ -1,7 +1,7 @@
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 import Synchronization
 

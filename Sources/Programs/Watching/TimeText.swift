@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// Formats instants for people: `14:02:11 CET`, and with the date unless it is today: `2026-12-19 14:02:11 CET`.

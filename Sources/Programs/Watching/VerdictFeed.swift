@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiDetectorCluster
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Where a subscriber gets its verdicts. All kinds of feed deliver the same items.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiEventHooks
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// The parts of `phi watch --exec`: which events get a command, the commands, and the alarm for the detector itself.

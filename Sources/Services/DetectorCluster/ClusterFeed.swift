@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Reads the verdicts of a cluster from etcd, in order and each once, whichever detectors and members of etcd die.
 package struct ClusterFeed: ~Copyable {

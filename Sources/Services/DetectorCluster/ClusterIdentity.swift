@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Which cluster a detector belongs to, and what it requires of it.
 ///

@@ -2,7 +2,8 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiDetectorService
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 
 /// The operations below `/api/v1/` that have one answer. Most are requests of the control socket. `Page/openapi.yaml` describes them.

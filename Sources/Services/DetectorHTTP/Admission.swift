@@ -1,7 +1,7 @@
 import HTTPTypes
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 import PhiRoles
 import Synchronization

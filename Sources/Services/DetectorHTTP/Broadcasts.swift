@@ -3,7 +3,8 @@ import PhiAccrual
 import PhiDetectorService
 import PhiEvaluation
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Synchronization
 
 /// Fetches and encodes once what all listeners of `/api/v1/events` receive, so that their number does not matter to the service. Each source has

@@ -1,5 +1,5 @@
 import NIOCore
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// The open HTTP connections, and what was refused.

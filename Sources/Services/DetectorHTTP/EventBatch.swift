@@ -1,6 +1,6 @@
 import NIOCore
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRoles
 import Synchronization
 

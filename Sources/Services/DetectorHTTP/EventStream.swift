@@ -1,7 +1,7 @@
 import NIOCore
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRoles
 
 /// What a listener of `/api/v1/events` asks for.

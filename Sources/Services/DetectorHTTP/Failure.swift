@@ -1,7 +1,7 @@
 import HTTPTypes
 import HummingbirdCore
 import NIOCore
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Why a request is not answered. Its body is the error of the control socket.
 struct Failure: Error {

@@ -2,7 +2,8 @@ import NIOCore
 import PhiAccrual
 import PhiClient
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 import Synchronization
 

@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiDetectorService
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 
 /// All metrics of a process at one instant.
 ///

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // How the URLs of pings and of heartbeats name a node and its labels.
 

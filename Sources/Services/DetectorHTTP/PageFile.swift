@@ -2,7 +2,7 @@ import HTTPTypes
 import HummingbirdCore
 import NIOCore
 import PhiCharts
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A file of the folder `Page`, which the plugin `PhiEmbedPage` compiles into `pageSources`.
 struct PageFile: Sendable {

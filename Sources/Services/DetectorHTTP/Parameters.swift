@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The parameters in a URL. Reading one consumes it, so that a misspelled filter is an error, and does not select everything.
 struct Parameters {

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Lets one request at a time reach the service, and then pauses for three times as long as it took. So clients that ask without end use a
 /// bounded share of the service's threads.

@@ -4,7 +4,7 @@ import NIOCore
 import PhiAccrual
 import PhiDetectorService
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// The service of this process, which starts after its HTTP server and ends before it.

@@ -3,9 +3,9 @@ import Logging
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
 import PhiNotifications
 import PhiReceivingService
+import PhiRequests
 import PhiStateStore
 import PhiZeroMQ
 import ServiceLifecycle

@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiReceivingService
+import PhiRequests
 import PhiZeroMQ
 import Synchronization
 

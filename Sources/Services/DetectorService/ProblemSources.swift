@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Asks the parts of a service what is wrong at present. It waits for no thread, so it works while the detector loop is stuck.
 struct ProblemSources: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The clocks of a service, which tests can replace. Verdicts rest only on the monotonic clock, because the others may jump.
 ///

@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
+import PhiRequests
 import PhiRoles
 
 /// The view of a running service from other threads. It never blocks a thread of the service, and works if one of them hangs.

@@ -1,8 +1,8 @@
 import Logging
 import PhiAccrual
 import PhiGossip
-import PhiHeartbeatProtocol
 import PhiReceivingService
+import PhiRequests
 import PhiZeroMQ
 
 /// What an agent logs and reports about its own condition.

@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiEvents
 import PhiGossip
-import PhiHeartbeatProtocol
 import PhiZeroMQ
 
 /// What an agent of a cluster without a coordinator needs to know.

@@ -1,8 +1,8 @@
 import HeartbeatPublisher
 import PhiAccrual
 import PhiEventLoop
+import PhiEvents
 import PhiGossip
-import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiRoles
 import PhiZeroMQ

@@ -2,8 +2,8 @@ import HeartbeatPublisher
 import Logging
 import PhiAccrual
 import PhiEventLoop
+import PhiEvents
 import PhiGossip
-import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiZeroMQ
 import ServiceLifecycle

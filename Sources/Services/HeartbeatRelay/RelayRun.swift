@@ -1,7 +1,7 @@
 import Logging
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiReceivingService
 import PhiZeroMQ

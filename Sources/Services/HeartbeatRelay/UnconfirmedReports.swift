@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Keeps pings, failures, and goodbyes until a detector has answered after them. Pure.
 ///

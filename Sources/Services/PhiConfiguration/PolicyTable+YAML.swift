@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension PolicyTable {
     /// The lines of a configuration that gives the same policies, each in its shortest notation. Defaults are left out.

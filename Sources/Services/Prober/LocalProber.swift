@@ -1,6 +1,6 @@
 import Logging
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiProbes
 import PhiReceivingService
 import PhiZeroMQ

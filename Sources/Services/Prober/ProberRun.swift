@@ -3,7 +3,7 @@ import Logging
 import PhiAccrual
 import PhiChildProcesses
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiProbes
 import PhiReceivingService

@@ -1,6 +1,6 @@
 import Logging
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiProbes
 
 /// Keeps the names of a detector's own targets in its state directory.

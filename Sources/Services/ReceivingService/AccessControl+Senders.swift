@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiRoles
 
 /// What an alert about access is about.

@@ -1,7 +1,7 @@
 import Logging
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Logs and publishes who did what, and counts refusals. What peers can repeat gets one entry per minute.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// Decides which connections end, so that no peer exhausts the memory or the file descriptors of a service.

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiZeroMQ
 
 /// A thread of this process that hears nodes for a detector, such as a prober, and sends heartbeats for them.

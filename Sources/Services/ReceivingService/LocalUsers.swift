@@ -1,6 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
 import PhiPlatform
+import PhiRequests
 import Synchronization
 
 /// Says which users of this machine need no key once a service has keys: root, the service's user, and the members of its group.

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// The socket to which nodes connect, and the events of its connections. A reset replaces both.

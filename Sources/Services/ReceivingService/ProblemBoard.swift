@@ -1,6 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
 import PhiPlatform
+import PhiRequests
 import Synchronization
 
 /// Keeps the problems that show only in single moments, such as a refusal, for as long as they probably last. Any thread may use it.

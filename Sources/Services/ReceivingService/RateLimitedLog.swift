@@ -1,6 +1,6 @@
 import Logging
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// Counts problems by reason, and logs each reason at most once a minute: a flood of bad input must not become a flood

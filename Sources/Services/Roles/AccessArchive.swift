@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 import PhiPlatform
 import PhiZeroMQ

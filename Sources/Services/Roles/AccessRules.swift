@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Who may do what at one time. A value that is given role files and the time.
 package struct AccessRules: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 
 /// The way into a detector at one time. It judges whether the nodes of a `SenderBook` would still get in. Pure.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a secret in the path of a URL stands for: one node, or a group, whose nodes the rest of the path names.
 package struct PingTarget: Hashable, Sendable, CustomStringConvertible {

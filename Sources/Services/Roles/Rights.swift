@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// What a key or a token may do.
 package struct Rights: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// An event in the history, or the first heartbeats of a group within one second.
 ///

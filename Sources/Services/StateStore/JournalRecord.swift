@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Written to the journal as a unit, all or nothing: events, and the changes that follow from them.
 struct JournalRecord {

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // How a state store that was lost comes back while the service runs.
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Persists events, the facts and the learned state of nodes, and operator changes across restarts.

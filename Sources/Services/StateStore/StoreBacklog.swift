@@ -1,6 +1,6 @@
 import DequeModule
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Learned state of some nodes, or of a group: what one write stores or removes.
 package enum StoredPage: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a service restores from its state store when it starts. The learned state of nodes is read separately, node by
 /// node.

@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiTestSupport
 import PhiTraces
 import PhiTuning

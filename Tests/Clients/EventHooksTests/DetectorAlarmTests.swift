@@ -1,5 +1,5 @@
 import PhiEventHooks
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 @Suite struct `A detector that cannot judge` {

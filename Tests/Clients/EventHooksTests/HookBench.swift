@@ -1,7 +1,7 @@
 import Foundation
 import PhiChildProcesses
 import PhiEventHooks
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import Synchronization
 import Testing

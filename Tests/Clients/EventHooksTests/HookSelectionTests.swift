@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventHooks
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 @Suite struct `The events for a command` {

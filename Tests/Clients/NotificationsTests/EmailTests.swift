@@ -1,5 +1,5 @@
 import PhiCurl
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import Testing
 

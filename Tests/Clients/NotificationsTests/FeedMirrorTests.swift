@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiRequests
 import Testing
 
 @testable import PhiNotifications

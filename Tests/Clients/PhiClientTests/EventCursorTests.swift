@@ -1,5 +1,5 @@
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 @Suite struct `A cursor of events` {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 private func transition(

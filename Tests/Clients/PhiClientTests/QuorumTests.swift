@@ -1,7 +1,7 @@
 import Testing
 
 @testable import PhiClient
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 
 /// A reader in virtual time.
 struct QuorumReader {

@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiEvents
 import PhiGossip
-import PhiHeartbeatProtocol
 import Testing
 
 @Suite struct `An agent that gossips` {

@@ -2,7 +2,8 @@ import PhiAccrual
 import PhiIncidents
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
+@testable import PhiRequests
 
 /// Events in the form of the state store, with times in seconds after `origin`.
 private struct Past {

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiIncidents
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 
 /// Six nodes in rack 1, and ten in rack 2.
 private func racks() -> Watch {

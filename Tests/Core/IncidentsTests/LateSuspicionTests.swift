@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 @testable import PhiIncidents
 
 /// A bad run alerts if it has lasted for `incidents.after`, however late the tracker hears of it, and only then.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiIncidents
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 
 @Suite struct `The incident of a node` {
     var watch = Watch(unlabelled("db", 9))

@@ -1,6 +1,6 @@
 import Foundation
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 import PhiNetworkProfiles
 import PhiPlainText

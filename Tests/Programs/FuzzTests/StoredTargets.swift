@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import PhiBinaryCoding
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiTestSupport
 

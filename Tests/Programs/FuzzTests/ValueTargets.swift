@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiProbes
 import PhiZeroMQ
 

@@ -1,8 +1,9 @@
 import Foundation
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiProbes
+import PhiRequests
 import PhiRoles
 import PhiTestSupport
 

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiWatching
 import Testing
 

@@ -1,5 +1,5 @@
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 struct `What reaches a terminal` {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Testing
 
 @testable import PhiCommands

@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Testing
 
 @testable import PhiCommands

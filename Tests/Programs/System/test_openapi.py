@@ -103,7 +103,8 @@ def test_the_description_is_valid_and_allows_further_fields(description):
 def test_one_schema_has_all_keys_of_each_swift_type_of_an_answer(description):
     """This covers the fields that no test can cause in seconds, such as those of a lost state store."""
     described = [set(part["properties"]) for part in objects(description.document) if "properties" in part]
-    files = [*(ROOT / "Sources/Core/HeartbeatProtocol").rglob("*.swift"), ROOT / "Sources/Clients/PhiClient/Members/MemberLine.swift"]
+    files = [*(ROOT / "Sources/Core/Events").rglob("*.swift"), *(ROOT / "Sources/Core/Requests").rglob("*.swift"),
+             ROOT / "Sources/Clients/PhiClient/Members/MemberLine.swift"]
     types = [(name, keys) for file in files for name, keys in encoded_keys(file) if not name.startswith(NOT_SERVED)]
     assert {"StatusAnswer", "TransitionMessage", "SecurityStatus", "MemberLine"} <= {name for name, keys in types if keys}
     missing = {name: min((keys - fields for fields in described), key=len) for name, keys in types}

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 @testable import PhiConfiguration

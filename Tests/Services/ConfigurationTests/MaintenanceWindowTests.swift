@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 @testable import PhiConfiguration

@@ -3,7 +3,7 @@ import PhiIncidents
 import Testing
 
 @testable import PhiDetectorCluster
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 
 private func instant(_ number: Int) -> Instant { Instant(nanoseconds: 0) + .seconds(number) }
 

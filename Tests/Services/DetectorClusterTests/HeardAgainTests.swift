@@ -2,7 +2,7 @@ import PhiAccrual
 import Testing
 
 @testable import PhiDetectorCluster
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
 
 private let heard = NoticeMeaning.heardAgain(seconds: 63)
 private let silent = NoticeMeaning.silentAgain(silenceSeconds: 3)

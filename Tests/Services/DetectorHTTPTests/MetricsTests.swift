@@ -1,7 +1,8 @@
 import Foundation
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import Synchronization
 import Testing

@@ -3,8 +3,9 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiBinaryCoding
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRecordings
+import PhiRequests
 import PhiTestSupport
 import PhiTuning
 import Testing

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Testing
 
 @testable import PhiDetectorService

@@ -2,8 +2,8 @@ import Foundation
 import Logging
 import PhiClient
 import PhiConfiguration
-import PhiHeartbeatProtocol
 import PhiRecordings
+import PhiRequests
 import PhiStateStore
 import PhiTestSupport
 import Testing

@@ -4,7 +4,8 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import PhiZeroMQ
 import Testing

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 import PhiTestSupport
 import PhiTuning
 import Testing

@@ -3,7 +3,7 @@ import HeartbeatPublisher
 import Logging
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import PhiZeroMQ
 import Testing

@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiBinaryCoding
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import Testing
 

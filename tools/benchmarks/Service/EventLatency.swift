@@ -1,7 +1,7 @@
 import Foundation
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// How long after its scheduled instant a suspicion reaches its subscriber, with real processes and real sockets.

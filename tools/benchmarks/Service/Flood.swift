@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// Sends heartbeats of many nodes as fast as the receiver accepts them: over one connection with many per segment, or

@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// How many heartbeats per second a detector receives, compared with a loop that only receives them.

@@ -1,8 +1,8 @@
 import HeapModule
 import PhiAccrual
 import PhiEvaluation
+import PhiEvents
 import PhiGossip
-import PhiHeartbeatProtocol
 
 /// Agents that gossip in virtual time, some of them or all with the real detector.
 ///

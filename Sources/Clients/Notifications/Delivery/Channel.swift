@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// All that Phi knows about one kind of receiver. Each kind is one file in `Kinds`, and one entry in `Receiver.Kind.allCases`.
 ///

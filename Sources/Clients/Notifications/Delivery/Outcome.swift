@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// How a delivery ended. Its texts have no secret of the receiver.
 enum Outcome: Hashable, Sendable {

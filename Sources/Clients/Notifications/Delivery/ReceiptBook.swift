@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Says for an open incident which receivers have been told of it. It shows their ledgers at one moment.
 struct ReceiptBook {

@@ -1,6 +1,6 @@
 import PhiCurl
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The messages that a receiver gets in one attempt.
 struct Delivery: Hashable, Sendable {

@@ -2,7 +2,7 @@ import PhiChildProcesses
 import PhiCurl
 import PhiDurableFiles
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// Carries out deliveries. Each blocks its caller until it has ended.

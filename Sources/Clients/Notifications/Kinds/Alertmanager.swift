@@ -1,5 +1,5 @@
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension Receiver.Kind {
     package static let alertmanager = Self(Alertmanager())

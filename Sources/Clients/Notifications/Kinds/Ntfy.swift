@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension Receiver.Kind {
     package static let ntfy = Self(Ntfy())

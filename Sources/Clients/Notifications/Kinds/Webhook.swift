@@ -1,5 +1,5 @@
 import PhiCSodium
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatformFoundation
 
 extension Receiver.Kind {

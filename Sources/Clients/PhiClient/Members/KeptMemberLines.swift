@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The lines for an HTTP listener that keeps its members from one connection to the next. Pure.
 ///

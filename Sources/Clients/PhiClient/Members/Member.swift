@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// One life of a node. It can be a key in a dictionary, and stays equal when its labels change.
 public struct Member: Hashable, Sendable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A change of members, as `phi watch --members` and the server-sent events write it.
 ///

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiZeroMQ
 
 /// Asks a detector for the changes of members, and turns to the next one if it fails. It belongs to one thread.

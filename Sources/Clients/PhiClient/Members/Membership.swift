@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// Turns the answers to `members` into joins and losses. Pure. `_core/membership.py` follows it, and has the same test vectors.
 ///

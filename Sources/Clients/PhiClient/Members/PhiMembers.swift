@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 import PhiZeroMQ
 import Synchronization

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The opinions of all detectors on one node at one level, and the verdict that they led to.
 ///

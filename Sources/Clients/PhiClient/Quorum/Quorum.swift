@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// One of several detectors that watch the same nodes.

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiZeroMQ
 
 /// The verdicts on which enough detectors agree, each once.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Merges the feeds of several detectors into the verdicts of a quorum. Pure: it is given their items and the time, and compares no clocks.
 struct QuorumTally: Sendable {

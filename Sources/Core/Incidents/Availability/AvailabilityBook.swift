@@ -1,6 +1,7 @@
 import OrderedCollections
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.

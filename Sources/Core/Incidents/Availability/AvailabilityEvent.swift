@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTuning
 
 /// What availability needs of a published event. Times are Unix nanoseconds.

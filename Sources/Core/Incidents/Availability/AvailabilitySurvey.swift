@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 extension AvailabilityBook {
     /// - Parameter defaultLevel: For a request without a level.

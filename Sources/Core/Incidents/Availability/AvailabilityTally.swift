@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The definition of availability: it sorts each instant of some nodes into one column.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The incidents that ended, as the notices that said so.
 package struct PastIncidents: Sendable {

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiRequests
 import PhiTuning
 
 /// The clocks of an `IncidentTracker` that have not alerted yet, as a value for other threads.

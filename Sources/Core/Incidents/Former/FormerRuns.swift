@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension NodeVerdict {
     /// What an event of version 0.3 or 0.4 shows of a job's runs.

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
+import PhiRequests
 
 /// The failed, missed, or hung run because of which a job is down.
 ///

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiRequests
 
 /// The pauses that spare only people. The detector goes on suspecting their nodes, so its events say nothing about them. Instead the
 /// observer gets the whole list whenever it changes.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A suspicion in a log that has alerted. Instants are nanoseconds.
 package struct PastAlert: Sendable {

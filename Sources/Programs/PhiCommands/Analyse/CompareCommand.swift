@@ -4,7 +4,7 @@ import PhiCommandSupport
 import PhiComparison
 import PhiComparisonReport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiNetworkProfiles
 import PhiRecordings
 import PhiTraces

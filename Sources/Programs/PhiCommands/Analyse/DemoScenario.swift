@@ -5,9 +5,10 @@ import PhiClient
 import PhiCommandSupport
 import PhiDetectorService
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiPlatformFoundation
+import PhiRequests
 import PhiWatching
 import PhiZeroMQ
 import Synchronization

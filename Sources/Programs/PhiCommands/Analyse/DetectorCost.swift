@@ -3,9 +3,9 @@ import PhiAccrual
 import PhiChildProcesses
 import PhiConfiguration
 import PhiDetectorService
+import PhiEvents
 import PhiGossip
 import PhiGossipService
-import PhiHeartbeatProtocol
 import PhiPlanning
 import PhiPlatform
 import PhiPlatformFoundation

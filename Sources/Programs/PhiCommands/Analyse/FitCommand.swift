@@ -2,7 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiComparison
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiNetworkProfiles
 import PhiRecordings
 

@@ -3,7 +3,7 @@ import HeartbeatPublisher
 import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiHeartbeatRelay
 import PhiNetworkProfiles
 import PhiPlanning

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlanning
 
 /// A plan as one JSON object, or as tables.

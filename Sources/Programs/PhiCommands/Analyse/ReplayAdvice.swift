@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// What to set after a replay. A replay that tries a setting gets no advice, because it says what that setting changes.
 struct ReplayAdvice {

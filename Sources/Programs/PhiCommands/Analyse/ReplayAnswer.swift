@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiArrivalReport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiTraces
 
 /// The sentences of a replay, for the terminal and for the page: how regular the heartbeats are, when nodes were down, and what

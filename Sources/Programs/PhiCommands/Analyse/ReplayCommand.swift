@@ -2,7 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiNetworkProfiles
 import PhiRecordings
 import PhiTraces

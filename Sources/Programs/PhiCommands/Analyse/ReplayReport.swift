@@ -2,7 +2,8 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTraces
 
 /// The result of a replay: one JSON object, or a table.

@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRecordings
 import PhiTraces
 import PhiWatching

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiArrivalReport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTraces
 
 /// What a replay has taken from its file, so that a reader sees whether that is what the file means.

@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiComparison
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlainText
 import PhiSimulation
 import PhiTraces

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiSimulation
 
 /// The results of several detectors in one simulation: one JSON object, or a table.

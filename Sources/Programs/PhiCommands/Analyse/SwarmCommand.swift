@@ -1,7 +1,7 @@
 import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiLoadGenerator
 import PhiPlainText
 import PhiPlatform

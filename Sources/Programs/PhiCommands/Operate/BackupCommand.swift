@@ -2,9 +2,10 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiPlatformFoundation
+import PhiRequests
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

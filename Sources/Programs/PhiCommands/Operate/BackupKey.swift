@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiRoles
 import PhiStateStore
 import PhiZeroMQ

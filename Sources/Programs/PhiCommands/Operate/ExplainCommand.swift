@@ -2,8 +2,9 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiWatching
 
 struct ExplainCommand: ParsableCommand {

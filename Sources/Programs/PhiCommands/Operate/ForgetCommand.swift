@@ -2,7 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiRequests
 
 struct ForgetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,8 @@ import PhiAccrual
 import PhiCivilTime
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiWatching
 
 struct HistoryCommand: ParsableCommand {

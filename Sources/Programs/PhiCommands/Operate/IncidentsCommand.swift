@@ -1,7 +1,8 @@
 import ArgumentParser
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiWatching
 
 struct IncidentsCommand: ParsableCommand {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRoles
 import PhiWatching
 

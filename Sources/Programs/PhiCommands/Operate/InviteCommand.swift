@@ -1,7 +1,7 @@
 import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 import PhiPlatform
 import PhiRoles

@@ -3,8 +3,9 @@ import PhiAccrual
 import PhiCivilTime
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiWatching
 
 struct PauseCommand: ParsableCommand {

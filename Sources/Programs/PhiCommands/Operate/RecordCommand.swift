@@ -4,9 +4,9 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
 import PhiDetectorService
-import PhiHeartbeatProtocol
 import PhiPlatform
 import PhiRecordings
+import PhiRequests
 import PhiZeroMQ
 
 struct RecordCommand: AsyncParsableCommand {

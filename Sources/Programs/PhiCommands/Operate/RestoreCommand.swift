@@ -2,7 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiRoles
 import PhiStateStore

@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 struct ResumeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,5 @@
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 extension StatusAnswer {
     /// Whether a problem can keep the failure of one of these nodes from being found or reported.

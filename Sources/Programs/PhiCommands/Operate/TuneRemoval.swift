@@ -2,7 +2,8 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// Finds what `phi tune --unset` removes. The word after that option may be a level or a node, or be missing.

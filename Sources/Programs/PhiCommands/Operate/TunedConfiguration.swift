@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiTuning
 
 /// The policies of a running detector as a part of its configuration file.

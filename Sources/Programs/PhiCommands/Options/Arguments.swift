@@ -2,7 +2,8 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTraces
 
 extension Parsing {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Options of the commands that read from one detector, or from several that watch the same nodes.
 struct DetectorOptions: ParsableArguments {

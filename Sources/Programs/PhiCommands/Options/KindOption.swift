@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The option of all commands that select events by their kind.
 struct KindOption: ParsableArguments {

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// A node as a user names it: `edge/edge-1`, or only `edge-1` if no other group has such a node.
 enum NodeName: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The options with which all commands select nodes.
 struct SelectionOptions: ParsableArguments {

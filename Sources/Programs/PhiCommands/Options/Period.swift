@@ -1,7 +1,7 @@
 import ArgumentParser
 import PhiCivilTime
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The time between the options `--since` and `--until`.
 struct Period {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A change of a policy as the user writes it, with an optional level: `after=7s` or `evict=mistakes=1/30d`.
 struct PolicySetting {

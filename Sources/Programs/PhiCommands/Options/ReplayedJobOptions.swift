@@ -2,7 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The options of `phi replay` for the trace of a job.
 struct ReplayedJobOptions: ParsableArguments {

@@ -1,7 +1,8 @@
 import ArgumentParser
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 // How a selection becomes requests. Each item of a list gets its own request, so that a mistyped one is reported, and so that a later
 // command can undo one of them.

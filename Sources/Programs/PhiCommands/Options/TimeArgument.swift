@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// An instant as people type it: `6:00`, `2026-12-19 22:00`, any other `WrittenTime`, `yesterday 22:00`, or `2h` (ago).

@@ -1,6 +1,6 @@
 import ArgumentParser
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiWatching
 
 /// Options of all commands that print times.

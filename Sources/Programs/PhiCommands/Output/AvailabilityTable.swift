@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiWatching
 
 /// Availability for people: all selected nodes, each group, each node, and the last outages of a single node.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiComparison
 import PhiComparisonReport
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The parts of a comparison, as text tables.
 enum ComparisonTables {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// A trusted node whose timeout has grown far beyond that of its group. The detector has learned that it hangs, and no longer
 /// suspects it for that.

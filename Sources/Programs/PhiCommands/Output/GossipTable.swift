@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiSimulation
 
 /// A table of `phi simulate-gossip`. Each row is a simulation of its own.

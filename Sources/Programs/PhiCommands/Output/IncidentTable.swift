@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiWatching
 
 /// Incidents for people.

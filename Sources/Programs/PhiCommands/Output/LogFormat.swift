@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension LogFormat {
     /// A logger that writes to standard error in this format.

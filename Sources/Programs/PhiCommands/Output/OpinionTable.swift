@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// What several detectors say about the same nodes, side by side.
 struct OpinionTable {

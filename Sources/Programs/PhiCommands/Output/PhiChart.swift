@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Draws for a terminal how φ rises with a node's silence, with the first level's threshold and the present moment.
 struct PhiChart {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiWatching
 
 /// The answer of `phi status` for people: what needs attention first, one line per node, and totals per group.

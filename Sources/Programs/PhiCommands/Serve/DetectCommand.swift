@@ -4,7 +4,7 @@ import PhiCommandSupport
 import PhiConfiguration
 import PhiDetectorCluster
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiProber
 import PhiProbes

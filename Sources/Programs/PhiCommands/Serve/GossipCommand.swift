@@ -3,9 +3,9 @@ import Logging
 import PhiAccrual
 import PhiCommandSupport
 import PhiConfiguration
+import PhiEvents
 import PhiGossip
 import PhiGossipService
-import PhiHeartbeatProtocol
 import PhiReceivingService
 import PhiRoles
 import PhiZeroMQ
@@ -105,7 +105,8 @@ struct GossipCommand: AsyncParsableCommand {
         guard configuration.cluster.name == nil else {
             throw ValidationError("an agent does not use etcd: remove 'cluster' from its configuration")
         }
-        var process = try await DetectorProcess(effective, from: { try options.read(gossip: bind) }, label: "phi.gossip")
+        var process = try await DetectorProcess(
+            effective, from: { try options.read(gossip: bind) }, label: "phi.gossip")
         process.configuration.suspicion.confirmations = confirmation.confirm
         let (access, logger) = (process.access, process.logger)
         gossip.join = try servers.secured(join, key: access.key, isInsecure: security.isInsecure)

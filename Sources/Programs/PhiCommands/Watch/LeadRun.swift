@@ -3,7 +3,7 @@ import PhiChildProcesses
 import PhiCommandSupport
 import PhiDetectorCluster
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// Carries out what `Leadership` decides: prints the leaders, and starts and stops the job.

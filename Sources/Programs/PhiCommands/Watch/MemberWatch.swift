@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiWatching
 
 /// `phi watch --members`: prints who joins and who is lost.

@@ -7,8 +7,9 @@ import PhiConfiguration
 import PhiDetectorCluster
 import PhiEvaluation
 import PhiEventHooks
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
+import PhiRequests
 import PhiWatching
 import PhiZeroMQ
 import Synchronization

@@ -3,7 +3,7 @@ import PhiCommandSupport
 import PhiConfiguration
 import PhiDurableFiles
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiNotifications
 import PhiPlatform
 import PhiWatching

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// An event of a cluster's feed.
 package struct ClusterEvent: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // The keys of one node: this detector's opinion, the verdicts with their events, and presence.
 

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// One detector's part in the votes: what it watches, and what it writes. Pure: it is given its detector's events, the changes in etcd, and the time.
 ///

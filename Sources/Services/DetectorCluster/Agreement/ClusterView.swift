@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A detector's copy of the keys of its cluster, as they were at one revision.
 struct ClusterView: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Decides which of this detector's notices `heard-again` and `silent-again` the cluster's feed needs. Pure.
 ///

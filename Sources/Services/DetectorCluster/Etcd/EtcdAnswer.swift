@@ -1,4 +1,4 @@
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatformFoundation
 
 /// An answer of etcd's JSON gateway, with the fields of all requests that Phi makes.

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiConfiguration
 import PhiCurl
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlainText
 import PhiPlatform
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// How etcd itself is doing, by the metrics of the member in use.
 struct EtcdHealth: Sendable {

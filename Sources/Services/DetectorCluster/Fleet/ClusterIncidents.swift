@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
+import PhiRequests
 
 /// Passes the changes of a `FleetTable`, and the troubles of the cluster, on to the detector's incidents and history. Pure.
 struct ClusterIncidents: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a `FleetTable` tells the incidents and the history. They learn labels and pauses in no other way.
 enum FleetChange: Sendable {

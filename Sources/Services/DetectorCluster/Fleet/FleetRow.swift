@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// All that a detector of a cluster knows about the verdicts on one node.
 struct FleetRow: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// Decides which verdict a detector of a cluster shows and alerts for. Pure.

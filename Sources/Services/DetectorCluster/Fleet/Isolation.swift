@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// How far a detector can trust its own verdicts while it has no cluster. Pure.
 ///

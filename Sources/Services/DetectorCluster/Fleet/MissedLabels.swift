@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Finds the nodes whose new labels only the other detectors have heard. Pure.
 struct MissedLabels: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The restarts that this detector has seen, and that its cluster has not confirmed yet. Pure.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// One of this detector's transitions. A vote needs only a few of its fields, so the whole message is kept packed.

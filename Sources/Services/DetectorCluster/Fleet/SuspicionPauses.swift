@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Finds the pauses of the nodes that a `FleetTable` shows as suspected. Pure.
 ///

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Which pings the checkpoint of a job has. These fields stand beside those of the job. Version 0.5 does not write them.
 struct CheckpointMark: Codable, Sendable {

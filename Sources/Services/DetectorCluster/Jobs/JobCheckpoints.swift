@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Replaces the pings of a job in etcd by the state that they have led to, now and then. Pure.
 ///

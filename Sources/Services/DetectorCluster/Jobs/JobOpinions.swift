@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // What a detector's own verdict on a job means for its cluster. All detectors hear a heartbeat, but a ping goes to only one of them.
 

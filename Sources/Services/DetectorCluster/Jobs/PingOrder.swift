@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Gives all detectors the pings of a job once, and in the same order. Pure.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A ping on its way through etcd, from the detector that received it to those that watch its node.
 struct SharedPing: Codable, Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The jobs that may have had a bad run which this detector has not shown. Pure.
 ///

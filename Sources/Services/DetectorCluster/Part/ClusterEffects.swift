@@ -1,7 +1,7 @@
 import Logging
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// What a step of a `ClusterPart` asks for. Store its memory first, and then carry the effects out in this order.

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// One detector's part in its cluster. It takes inputs and the time, and returns effects. Pure.
 ///

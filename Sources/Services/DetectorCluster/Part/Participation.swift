@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Whether a detector takes part in its cluster, and what it tells people about that. Pure.
 struct Participation: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Compares the time of a goodbye at one detector with that of a heartbeat at another. Both are Unix nanoseconds.
 enum Goodbye {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Carries out the orders of a `ClusterPart` at etcd: it reads and watches the keys, renews the leases, and commits transactions.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a `ClusterPart` asks its `ClusterSession` to do.
 enum EtcdOrder: Sendable {

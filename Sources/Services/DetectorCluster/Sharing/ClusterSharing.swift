@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What makes the detectors of a cluster one installation, beyond their votes: the commands of operators, the pings of jobs, a
 /// common history, and a list of members. Pure.

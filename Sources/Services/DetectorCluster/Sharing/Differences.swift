@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// How the configurations of a cluster's detectors differ, in sentences for people. Pure.
 ///

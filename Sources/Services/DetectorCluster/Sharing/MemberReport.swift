@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a detector tells the others about itself. Unlike a change of its registration, a new report affects no vote.
 struct MemberReport: Codable, Hashable, Sendable {

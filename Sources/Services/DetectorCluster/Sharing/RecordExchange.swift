@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Passes what operators have said between a detector and etcd. Pure.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// What a cluster has lost of its reserves, in sentences for people. Pure.

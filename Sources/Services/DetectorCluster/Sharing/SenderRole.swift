@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// Takes the role of the cluster's sender if it is free, and passes it on if this detector cannot deliver. Pure.
 ///

@@ -1,7 +1,7 @@
 import DequeModule
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatformFoundation
 
 /// What a detector that was away or is new needs beside the verdicts, to show the same past as the others. Pure.

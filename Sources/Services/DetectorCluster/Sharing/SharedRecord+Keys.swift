@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatformFoundation
 
 // The keys and values of shared records. A key is deleted when its pause ends, its tuning is unset, its invitation is revoked, or its job

@@ -2,7 +2,7 @@ import Logging
 import PhiAccrual
 import PhiDurableFiles
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// Keeps a `ClusterMemory` in the state folder.

@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiConfiguration
 import PhiDetectorService
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiInvitations
 import PhiReceivingService
 import PhiZeroMQ

@@ -2,7 +2,7 @@ import Logging
 import PhiConfiguration
 import PhiDetectorService
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 import ServiceLifecycle
 

@@ -1,6 +1,6 @@
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiZeroMQ
 
 /// The thread that asks other detectors whether they work, while this one has no etcd.

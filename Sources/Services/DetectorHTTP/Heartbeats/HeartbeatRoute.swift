@@ -1,6 +1,6 @@
 import HTTPTypes
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 import PhiRoles
 

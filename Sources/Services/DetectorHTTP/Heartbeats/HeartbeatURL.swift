@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlainText
 
 /// Reads a URL below `/heartbeat`. `docs/reference/http.md` describes it.

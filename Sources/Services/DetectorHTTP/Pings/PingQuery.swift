@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The parameters of a ping. One that is wrong is left out and noted, because it must not cost the run.
 struct PingQuery {

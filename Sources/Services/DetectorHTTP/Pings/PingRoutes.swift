@@ -3,7 +3,7 @@ import HummingbirdCore
 import NIOCore
 import PhiAccrual
 import PhiDetectorService
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 import PhiRoles
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What a program says about its node by calling a URL below `/heartbeat`. It lacks only the numbers of a heartbeat.
 package struct HeartbeatCall: Hashable, Sendable {

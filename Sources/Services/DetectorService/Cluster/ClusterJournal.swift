@@ -2,8 +2,9 @@ import Logging
 import PhiAccrual
 import PhiConfiguration
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 import PhiStateStore
 
 /// What a detector's part in its cluster tells the `ClusterJournal`.

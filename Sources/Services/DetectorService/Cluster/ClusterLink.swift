@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
+import PhiRequests
 import Synchronization
 
 /// Connects the threads of a detector with the thread that runs its part in a cluster. Neither side waits for the other.

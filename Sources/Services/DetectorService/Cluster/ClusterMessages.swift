@@ -1,7 +1,8 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
+import PhiRequests
 
 // What a detector and its part in a cluster tell each other. Each direction is one queue, so messages keep their order.
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// What the fleet of a cluster's detector has to tell the others, and what it knows of their nodes.

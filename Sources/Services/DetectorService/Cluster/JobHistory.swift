@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A job as its cluster has it: a checkpoint, and the pings since then in their order.
 package struct JobHistory: Hashable, Sendable {

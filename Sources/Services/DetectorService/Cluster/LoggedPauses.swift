@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 
 /// Each detector that watches a node announces its pauses, and one that was away does so late. This picks the first of those notices.

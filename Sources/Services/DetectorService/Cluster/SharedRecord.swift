@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Something that an operator or a job has said to one detector, and that holds for its whole cluster.
 package enum SharedRecord: Hashable, Sendable {

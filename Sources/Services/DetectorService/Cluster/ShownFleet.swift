@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 
 /// A snapshot of the verdicts that a detector of a cluster shows, for the answers of the detector loop.
 package struct ShownFleet: Sendable {

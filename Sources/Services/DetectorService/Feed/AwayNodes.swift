@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// The nodes that the notices of an event log say are away in a pause. `PausedNodes` has the rule.

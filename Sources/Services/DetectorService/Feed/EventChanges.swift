@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// Finds what events change of the stored lives and pauses. Their published form lacks some of that.

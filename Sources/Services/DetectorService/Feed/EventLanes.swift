@@ -1,6 +1,6 @@
 import DequeModule
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What waits for the event publisher. Verdicts go first, since people and programs act on them, and a reply goes after everything
 /// that came before it.

@@ -1,6 +1,7 @@
 import DequeModule
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 
 /// The numbered events of one epoch, and the state that follows from them.

@@ -1,10 +1,11 @@
 import Logging
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiPlatform
 import PhiReceivingService
+import PhiRequests
 import PhiRoles
 import PhiStateStore
 import PhiZeroMQ

@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
+import PhiRequests
 import PhiStateStore
 
 /// Events of the detector, in order.

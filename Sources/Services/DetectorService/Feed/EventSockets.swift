@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
+import PhiRequests
 import PhiRoles
 import PhiZeroMQ
 import Synchronization

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// What only the event publisher knows. It lends this to answers that need it; one that kept it would make the next event copy the log.
 struct FeedState: ~Copyable {

@@ -1,7 +1,8 @@
 import DequeModule
 import PhiAccrual
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Synchronization
 
 /// What the event publisher counted since the service started, and its present condition.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The kinds of notices that could flood the feed.
 struct FoldedNotices {

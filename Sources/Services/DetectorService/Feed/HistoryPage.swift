@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 
 /// One page of the answer to `history`: the events of the request, with the bytes that were published.

@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 
 /// Answers the requests `members` from an event log. A request without news waits for some, at most until the next beacon.

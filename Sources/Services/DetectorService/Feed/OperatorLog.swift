@@ -1,6 +1,7 @@
 import Logging
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// Writes what operators look for at night to the log: suspicions and their ends, holds, restarts, and changes by operators.
 /// First heartbeats are for debugging.

@@ -1,4 +1,5 @@
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 
 /// The requests `wait` that have no answer yet.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Nodes that should be heard: those of the configuration that are in the detector's shards.
 struct ExpectedNodes {

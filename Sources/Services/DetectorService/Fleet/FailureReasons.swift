@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Why the last probes or runs of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
 struct FailureReasons: Sendable {

@@ -1,6 +1,6 @@
 import OrderedCollections
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// From where the nodes were last heard.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// The labels that nodes announced, for their events and for requests. Only nodes with labels take memory.

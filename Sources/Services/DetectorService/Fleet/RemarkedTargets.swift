@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What people are told about the remarks of probers.
 struct ProbeWarnings: Hashable, Sendable {

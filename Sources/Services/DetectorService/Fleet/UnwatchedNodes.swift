@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The new nodes that a limit has refused, and that the detector has not admitted since. Their failure would go unnoticed.
 ///

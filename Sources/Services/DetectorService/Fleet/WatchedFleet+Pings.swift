@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // The pings of jobs, from any source.
 

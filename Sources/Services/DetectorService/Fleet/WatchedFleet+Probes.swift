@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 
 // What probers send beside heartbeats.
 

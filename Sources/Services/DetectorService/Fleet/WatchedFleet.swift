@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 
 /// The service's detector, with what applies to its nodes by name: labels, planned absences, and expectations.

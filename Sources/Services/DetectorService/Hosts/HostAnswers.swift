@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What the machines of silent nodes and carriers have answered. An answer speaks only for the silence in which it was found,
 /// so heartbeats need not remove it.

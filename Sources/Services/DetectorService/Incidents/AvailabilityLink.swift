@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 import PhiTuning
 import Synchronization
 

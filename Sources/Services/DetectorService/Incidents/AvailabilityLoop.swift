@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiPlatform
+import PhiRequests
 import PhiTuning
 import PhiZeroMQ
 

@@ -1,8 +1,9 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
 import PhiReceivingService
+import PhiRequests
 import PhiStateStore
 
 /// Connects the `IncidentLoop` of a detector with the other threads of its service.

@@ -1,6 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
 import PhiIncidents
+import PhiRequests
 import Synchronization
 
 /// The nodes that incidents call down, for the detector loop. So the page, `forget`, and `pause` mean the same nodes as the alerts.

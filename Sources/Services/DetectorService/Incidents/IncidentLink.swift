@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiNotifications
 import PhiReceivingService
+import PhiRequests
 import Synchronization
 
 /// What the other threads of a service exchange with `IncidentLoop`. None of them waits for it.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Finds the jobs that are pinged so often that they are probably services. A service is better served by heartbeats. Pure.
 struct FrequentPings {

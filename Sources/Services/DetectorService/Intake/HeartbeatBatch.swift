@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The heartbeats that get one timestamp, with the names, labels, and reasons that came with them. It gives them to the detector in
 /// the order in which the detector needs them.

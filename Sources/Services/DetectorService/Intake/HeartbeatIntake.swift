@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 import PhiZeroMQ
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The nodes' last announcements: the tails of their long frames, which are parsed only when they change.
 struct NodeAnnouncements {

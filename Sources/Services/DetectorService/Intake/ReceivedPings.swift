@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Puts the frames of jobs together to pings, and keeps them until their batch is applied.
 ///

@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 
 /// A message to the detector loop.
 enum DetectorLoopInput: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What the detector loop does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and reports unknown runs,
 /// unwatched nodes, and the remarks of probers.

@@ -1,6 +1,6 @@
 import Logging
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
 
 /// What the detector loop logs about itself and its policies, at a limited rate.

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 /// What the detector loop last reported about itself, for the beacons.

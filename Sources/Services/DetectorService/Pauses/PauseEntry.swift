@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiConfiguration
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 
 /// One line of a `PausePlan`.

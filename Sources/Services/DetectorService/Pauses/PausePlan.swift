@@ -1,7 +1,8 @@
 import DequeModule
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 
 /// All pauses that operators have requested or maintenance windows have begun. It says which pause a node must have.

@@ -1,9 +1,10 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import PhiPlatformFoundation
 import PhiReceivingService
+import PhiRequests
 import PhiRoles
 import PhiStateStore
 import Synchronization

@@ -2,7 +2,7 @@ import Logging
 import PhiAccrual
 import PhiBinaryCoding
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiStateStore
 
 /// Restores an earlier run's nodes into the detector of the next run.

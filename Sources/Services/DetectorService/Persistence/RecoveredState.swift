@@ -3,7 +3,7 @@ import PhiAccrual
 import PhiConfiguration
 import PhiDurableFiles
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiStateStore
 import PhiZeroMQ

@@ -1,8 +1,9 @@
 import PhiAccrual
 import PhiBinaryCoding
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiRecordings
+import PhiRequests
 import PhiTuning
 
 /// Where the service records, and how its recordings name their writer.

@@ -1,5 +1,5 @@
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 import Synchronization
 

@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// A request that changes all nodes of a selection.
 struct BulkChange: Sendable {

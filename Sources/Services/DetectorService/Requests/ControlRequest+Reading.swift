@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 extension ControlFrame {
     /// Parses a request on the control socket.

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {

@@ -1,7 +1,7 @@
 import DequeModule
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Requests that concern many nodes, and so take many turns of the detector loop.
 struct LongRequests {

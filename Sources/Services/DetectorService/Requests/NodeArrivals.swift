@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiEvaluation
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// A node with its last arrivals.
 package struct NodeArrivals: Sendable {

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// A request whose answer depends on the timeouts of all nodes.

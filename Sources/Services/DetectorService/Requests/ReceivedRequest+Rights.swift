@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
+import PhiRequests
 import PhiRoles
 
 extension ReceivedRequest {

@@ -1,4 +1,5 @@
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 
 /// Where the one reply to a request goes. The transport that received the request makes it; nothing else knows how the

@@ -2,7 +2,8 @@ import DequeModule
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// Answers the requests that need the detector, in the time that heartbeats and deadlines leave.

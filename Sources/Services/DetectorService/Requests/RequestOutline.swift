@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// What a request on the control socket says even if it is invalid: its id, and which of its fields have no effect.
 ///

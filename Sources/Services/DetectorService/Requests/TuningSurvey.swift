@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// Collects the present timeouts of nodes for `suggest` and `what-if`. Other threads do the rest, so neither delays a verdict.

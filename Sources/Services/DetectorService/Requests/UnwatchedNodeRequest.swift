@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiReceivingService
+import PhiRequests
 
 /// A request about one node that the detector may not watch, although the node still counts as down.
 struct UnwatchedNodeRequest {

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEvaluation
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTuning
 
 /// Applies the recent inputs twice: under the present policies, and with another policy among them. If policies were

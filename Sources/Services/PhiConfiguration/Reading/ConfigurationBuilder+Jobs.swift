@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatformFoundation
 
 // The schedules and limits of jobs, for groups and single nodes.

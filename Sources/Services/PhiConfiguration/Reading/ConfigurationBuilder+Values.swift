@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 // Parsing of single values. An invalid value is reported with what was expected, and changes nothing.
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiZeroMQ
 
 import struct PhiNotifications.Receiver

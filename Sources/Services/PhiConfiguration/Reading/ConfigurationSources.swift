@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlainText
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 import Synchronization
 
 extension JobTerms {

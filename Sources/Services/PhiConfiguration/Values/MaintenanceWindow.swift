@@ -1,5 +1,5 @@
 import PhiCivilTime
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A planned absence of nodes that repeats.
 package struct MaintenanceWindow: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The state that follows from events: the last event of each topic.
 ///

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// An event in a quarter of its size, as memory and the disk have it. `unpacked` gives the same bytes again.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension Database {
     /// Replaces the tables `events` and `state` of the schemas 1 to 5, which have a row with the JSON of each event.

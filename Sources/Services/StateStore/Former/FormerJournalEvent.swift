@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
-import PhiHeartbeatProtocol
+import PhiEvents
 
 extension StoredEvent {
     /// Reads an event as the journal has it up to schema 5.

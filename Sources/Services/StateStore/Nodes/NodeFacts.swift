@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiBinaryCoding
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What the detector has shown of a node. With what it has learned of the node, that is enough to restore the node without any event.
 ///

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiDurableFiles
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiPlatform
 
 /// The file `lost` in a state folder, with a line for each thing that damage has cost. It is a problem until a person deletes the file.

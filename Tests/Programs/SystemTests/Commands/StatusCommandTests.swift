@@ -1,6 +1,7 @@
 import Foundation
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import Testing
 

@@ -1,5 +1,5 @@
 import Foundation
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import Testing
 

@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import Testing
 

@@ -1,7 +1,8 @@
 import Foundation
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 import PhiTestSupport
 import PhiZeroMQ

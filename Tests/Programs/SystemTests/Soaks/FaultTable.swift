@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The suspicions that one failure detector reported, in order.
 struct SuspicionHistory {

@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiStateStore
 import PhiTestSupport
 import PhiZeroMQ

@@ -1,6 +1,7 @@
 import Foundation
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import PhiZeroMQ
 import Testing

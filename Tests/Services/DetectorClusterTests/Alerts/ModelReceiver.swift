@@ -1,5 +1,5 @@
 import Foundation
-import PhiHeartbeatProtocol
+import PhiEvents
 
 @testable import PhiNotifications
 

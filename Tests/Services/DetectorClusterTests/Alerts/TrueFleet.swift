@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// The true state of the nodes, which Phi can only infer. Times are whole seconds.
 struct TrueFleet {

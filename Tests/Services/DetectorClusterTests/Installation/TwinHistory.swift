@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService

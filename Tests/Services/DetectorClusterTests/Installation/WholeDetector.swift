@@ -1,6 +1,7 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
+import PhiRequests
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import Testing
 

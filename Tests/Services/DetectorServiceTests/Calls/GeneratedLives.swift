@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What the programs of three nodes do in a few minutes. It says nothing of the way that their messages take.
 struct GeneratedLives {

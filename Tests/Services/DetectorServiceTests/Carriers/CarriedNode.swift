@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// A node, a probed target, or a job in a `CarrierWorld`. Times are nanoseconds.
 final class CarriedNode {

@@ -1,4 +1,5 @@
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import Synchronization
 import Testing
 

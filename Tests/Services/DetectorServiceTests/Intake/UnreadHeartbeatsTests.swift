@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiTestSupport
 import PhiZeroMQ
 import Synchronization

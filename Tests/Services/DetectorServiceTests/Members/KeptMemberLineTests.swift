@@ -2,7 +2,8 @@ import PhiAccrual
 import PhiClient
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
+@testable import PhiRequests
 
 @Suite struct `The lines of members` {
     @Test func `begin with their kind, and say in live how long the detector has listened`() throws {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiClient
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 /// A process. Its label `process` is its place among all lives.

@@ -2,7 +2,8 @@ import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
 import PhiClientLifecycle
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiRoles
 import PhiTestSupport
 import Testing

@@ -4,7 +4,8 @@ import PhiClient
 import PhiTestSupport
 import Testing
 
-@testable import PhiHeartbeatProtocol
+@testable import PhiEvents
+@testable import PhiRequests
 
 private let clients = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../Clients").standardized
 private let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import Testing
 

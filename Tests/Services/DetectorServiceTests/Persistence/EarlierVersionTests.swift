@@ -2,7 +2,8 @@ import Foundation
 import PhiAccrual
 import PhiClient
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import Testing
 

@@ -4,7 +4,8 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiStateStore
 import PhiTestSupport
 import Testing

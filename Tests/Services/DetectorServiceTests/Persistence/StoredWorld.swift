@@ -1,7 +1,8 @@
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import Testing
 

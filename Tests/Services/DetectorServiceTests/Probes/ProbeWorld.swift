@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import PhiIncidents
 import PhiProbes
 import PhiTestSupport

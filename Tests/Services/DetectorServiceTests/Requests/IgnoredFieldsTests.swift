@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiZeroMQ
 import Testing
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 import Testing
 
 /// `tools/soak cold-start` does the same with real proxies and processes.

@@ -1,8 +1,8 @@
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import PhiHeartbeatProtocol
 import PhiRecordings
+import PhiRequests
 import PhiTestSupport
 import Testing
 

@@ -2,7 +2,7 @@ import Foundation
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
-import PhiHeartbeatProtocol
+import PhiRequests
 import PhiTestSupport
 import Testing
 

@@ -2,7 +2,8 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import PhiEventLoop
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 import PhiTestSupport
 import PhiZeroMQ
 import Synchronization

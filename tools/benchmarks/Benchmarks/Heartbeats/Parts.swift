@@ -1,6 +1,6 @@
 import Benchmark
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// Decoding alone: compact frames, contiguous in memory.
 struct DecodedFrames: Workload {

@@ -3,8 +3,8 @@ import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
-import PhiHeartbeatProtocol
 import PhiPlatform
+import PhiRequests
 import PhiWatching
 
 struct TopCommand: AsyncParsableCommand {

@@ -1,6 +1,6 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiRequests
 
 /// The first lines of `phi top`: whether something is wrong, the open incidents, and the receivers.
 struct TopHeadline {

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// What `phi top` shows, and what each key does. It is given keys, answers, and the time, and says what to ask the detector.
 struct TopState: Sendable {

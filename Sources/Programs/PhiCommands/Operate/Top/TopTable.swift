@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiCommandSupport
-import PhiHeartbeatProtocol
+import PhiEvents
+import PhiRequests
 
 /// The table of `phi top`. Where a terminal is too narrow for the reason, statistics give way to it.
 struct TopTable {

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiRequests
 import PhiTuning
 
 /// What the real detector makes of a story, with the fields that its service would add.

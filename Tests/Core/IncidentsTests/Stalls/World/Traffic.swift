@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiHeartbeatProtocol
+import PhiEvents
 
 /// What reaches the detector in a story, in steps of a quarter of a second.
 struct Traffic {
