@@ -55,10 +55,14 @@ let core: [Target] = [
         ["PhiAccrual", "PhiBasics", "PhiHeartbeatFormat", "PhiPlatform", "PhiPlatformFoundation"]),
     .module(.core, "PhiRequests", ["PhiAccrual", "PhiEvents"]),
     .module(.core, "PhiGossip", ["PhiAccrual", "PhiBinaryCoding", "PhiEvents"], settings: .computing),
-    .module(.core, "PhiTuning", ["PhiAccrual", "PhiEvents", "PhiRequests"], settings: .computing),
+    .module(.core, "PhiAlertTiming", ["PhiAccrual", "PhiEvents"], settings: .computing),
+    .module(.core, "PhiTuning", ["PhiAccrual", "PhiAlertTiming", "PhiEvents", "PhiRequests"], settings: .computing),
     .module(
         .core, "PhiIncidents",
-        ["PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", "PhiTuning", .heap, .ordered],
+        [
+            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", "PhiTuning",
+            .heap, .ordered,
+        ],
         settings: .computing),
     .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiCIdn", "PhiDurableFiles", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
@@ -107,8 +111,8 @@ let analysis: [Target] = [
     .module(
         .analysis, "PhiEvaluation",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiPlatform", "PhiRecordings", "PhiRequests",
-            "PhiTraces", "PhiTuning",
+            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiPlatform", "PhiRecordings",
+            "PhiRequests", "PhiTraces", "PhiTuning",
         ],
         settings: .computing),
     .module(
@@ -167,8 +171,8 @@ let services: [Target] = [
     .module(
         .services, "PhiDetectorService",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation", "PhiEventLoop",
-            "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
+            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation",
+            "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
             "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiStateStore", "PhiTuning",
             "PhiZeroMQ", .deque, .heap, .logging, .ordered, .serviceLifecycle,
         ]),
@@ -241,8 +245,8 @@ let programs: [Target] = [
             "PhiEventLoop", "PhiEvents", "PhiGossip", "PhiGossipService", "PhiHeartbeatRelay", "PhiInvitations",
             "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications", "PhiPlainText",
             "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes", "PhiReceivingService",
-            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces", "PhiTuning",
-            "PhiWatching", "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
+            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces", "PhiWatching",
+            "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
         ], folder: "PhiCommands", settings: .cold),
     .program("phi", ["PhiCommands", "PhiCommandSupport", "PhiCReplacements"]),
     .program("phi-beat", ["PhiBasics", "PhiCommandSupport", "PhiCReplacements", "PhiNodeCommands", .argumentParser]),
@@ -271,8 +275,8 @@ let tests: [Target] = [
     .tests(
         .core, "IncidentsTests",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiEvents", "PhiIncidents", "PhiNetworkProfiles", "PhiRequests",
-            "PhiSimulation", "PhiTestSupport", "PhiTuning",
+            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiEvents", "PhiIncidents", "PhiNetworkProfiles",
+            "PhiRequests", "PhiSimulation", "PhiTestSupport", "PhiTuning",
         ],
         exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["PhiAccrual", "PhiNetworkProfiles"]),

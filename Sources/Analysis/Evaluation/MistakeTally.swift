@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiTuning
 
 /// The false suspicions of a replay, as `SuspicionEndings` finds them: how long they lasted, and whose they were.

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiEvents
 import PhiRequests
 import PhiTuning

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 /// What is known of each node, and the counts that follow from it for groups and domains.
 struct Fleet: Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 /// When incidents open.
 package struct IncidentSettings: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 // Nodes that fail again and again get a warning. Nothing here delays an alert.
 

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 /// Follows each node from verdict to verdict, and tells the kinds of incident what that means for them.
 ///

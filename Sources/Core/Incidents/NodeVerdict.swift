@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiAlertTiming
 @_exported import PhiEvents
-import PhiTuning
 
 /// The present verdict on a node at one level, with what incidents need of its evidence.
 package struct NodeVerdict: Hashable, Sendable {

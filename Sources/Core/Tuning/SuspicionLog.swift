@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiRequests
 
 /// A process that was suspected, and never heard again.

@@ -1,5 +1,6 @@
 import OrderedCollections
 import PhiAccrual
+import PhiAlertTiming
 import PhiEvents
 import PhiRequests
 import PhiTuning

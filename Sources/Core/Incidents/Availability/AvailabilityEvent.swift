@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiEvents
-import PhiTuning
 
 /// What availability needs of a published event. Times are Unix nanoseconds.
 package struct AvailabilityEvent: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 /// The `AlertClock` of each node that is down, and what nodes and groups keep from one suspicion to the next.
 struct AlertClocks: Sendable {

@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiRequests
-import PhiTuning
 
 /// The clocks of an `IncidentTracker` that have not alerted yet, as a value for other threads.
 package struct AlertForecast: Sendable {

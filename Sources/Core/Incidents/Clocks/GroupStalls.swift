@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 /// When a node of each group last came back from a stall. This is all that the wait for an alert learns.
 package struct GroupStalls: Hashable, Sendable {

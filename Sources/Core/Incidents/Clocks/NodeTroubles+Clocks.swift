@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTuning
+import PhiAlertTiming
 
 // Events become the facts of a node's clock here, and the node's timer follows that clock.
 

@@ -1,6 +1,6 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiCMath
-import PhiTuning
 
 /// Finds the domains that explain nodes which failed at about the same time.
 ///

@@ -1,5 +1,4 @@
 import PhiAccrual
-import PhiTuning
 
 /// Gives each node that is down the incident of its cause.
 ///

@@ -4,7 +4,6 @@ import PhiClient
 import PhiCommandSupport
 import PhiEvents
 import PhiRequests
-import PhiTuning
 
 struct TuneCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -4,7 +4,6 @@ import PhiClient
 import PhiCommandSupport
 import PhiEvents
 import PhiRequests
-import PhiTuning
 
 /// Finds what `phi tune --unset` removes. The word after that option may be a level or a node, or be missing.
 struct TuneRemoval {

@@ -3,7 +3,6 @@ import PhiClient
 import PhiCommandSupport
 import PhiConfiguration
 import PhiRequests
-import PhiTuning
 
 /// The policies of a running detector as a part of its configuration file.
 struct TunedConfiguration {

@@ -1,11 +1,11 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiConfiguration
 import PhiEventLoop
 import PhiEvents
 import PhiIncidents
 import PhiPlatform
 import PhiRequests
-import PhiTuning
 import PhiZeroMQ
 
 /// The thread that keeps the `AvailabilityBook`, and answers requests about the past from it. It has a low priority, and no other

@@ -1,10 +1,10 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiBinaryCoding
 import PhiConfiguration
 import PhiEvents
 import PhiRecordings
 import PhiRequests
-import PhiTuning
 
 /// Where the service records, and how its recordings name their writer.
 struct RecordingSession: Sendable {

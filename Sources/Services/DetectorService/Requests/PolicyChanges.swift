@@ -1,7 +1,6 @@
 import PhiAccrual
 import PhiEvents
 import PhiRequests
-import PhiTuning
 
 // What operators may change in policies.
 

@@ -1,6 +1,5 @@
 import PhiAccrual
 import PhiTestSupport
-import PhiTuning
 import Testing
 
 /// A seed gives a `Story`, and the real detector makes a `Feed` of it. An `Observer` gives that feed to the real tracker of

@@ -1,8 +1,8 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiEvents
 import PhiIncidents
 import PhiTestSupport
-import PhiTuning
 import Testing
 
 private let day = 86_400.0

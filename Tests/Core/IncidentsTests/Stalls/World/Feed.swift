@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiIncidents
 import PhiRequests
 import PhiTuning

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 import PhiRequests
 
 /// A suspicion in a log that has alerted. Instants are nanoseconds.
