@@ -59,10 +59,11 @@ let core: [Target] = [
     .module(.core, "PhiTuning", ["PhiAccrual", "PhiAlertTiming", "PhiEvents", "PhiRequests"], settings: .computing),
     .module(
         .core, "PhiIncidents",
-        [
-            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", "PhiTuning",
-            .heap, .ordered,
-        ],
+        ["PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", .heap, .ordered],
+        settings: .computing),
+    .module(
+        .core, "PhiAvailability",
+        ["PhiAccrual", "PhiAlertTiming", "PhiEvents", "PhiIncidents", "PhiRequests", "PhiTuning", .ordered],
         settings: .computing),
     .module(.core, "PhiProbes", ["PhiAccrual", "PhiBinaryCoding", "PhiCIdn", "PhiDurableFiles", "PhiHeartbeatFormat"]),
     // The files in `Network` are embedded.
@@ -171,10 +172,10 @@ let services: [Target] = [
     .module(
         .services, "PhiDetectorService",
         [
-            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles", "PhiEvaluation",
-            "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform", "PhiPlatformFoundation",
-            "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiStateStore", "PhiTuning",
-            "PhiZeroMQ", .deque, .heap, .logging, .ordered, .serviceLifecycle,
+            "PhiAccrual", "PhiAlertTiming", "PhiAvailability", "PhiBinaryCoding", "PhiConfiguration", "PhiDurableFiles",
+            "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform",
+            "PhiPlatformFoundation", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiStateStore",
+            "PhiTuning", "PhiZeroMQ", .deque, .heap, .logging, .ordered, .serviceLifecycle,
         ]),
     .module(
         .services, "PhiDetectorHTTP",
@@ -275,8 +276,8 @@ let tests: [Target] = [
     .tests(
         .core, "IncidentsTests",
         [
-            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiEvents", "PhiIncidents", "PhiNetworkProfiles",
-            "PhiRequests", "PhiSimulation", "PhiTestSupport", "PhiTuning",
+            "PhiAccrual", "PhiAlertTiming", "PhiAvailability", "PhiBinaryCoding", "PhiEvents", "PhiIncidents",
+            "PhiNetworkProfiles", "PhiRequests", "PhiSimulation", "PhiTestSupport", "PhiTuning",
         ],
         exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["PhiAccrual", "PhiNetworkProfiles"]),
@@ -333,8 +334,8 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorClusterTests",
         [
-            "PhiAccrual", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents", "PhiIncidents",
-            "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport",
+            "PhiAccrual", "PhiAvailability", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents",
+            "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
@@ -346,11 +347,11 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorServiceTests",
         [
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiBinaryCoding",
-            "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService", "PhiEvaluation",
-            "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents", "PhiNetworkProfiles", "PhiPlatform",
-            "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation",
-            "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiAvailability",
+            "PhiBinaryCoding", "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService",
+            "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents", "PhiNetworkProfiles",
+            "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles",
+            "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
@@ -366,11 +367,11 @@ let tests: [Target] = [
     .tests(
         .programs, "FuzzTests",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiCivilTime", "PhiCommands", "PhiConfiguration", "PhiDetectorCluster",
-            "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks", "PhiEvents", "PhiGossip",
-            "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiProbes",
-            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTraces",
-            "PhiZeroMQ",
+            "PhiAccrual", "PhiAvailability", "PhiBinaryCoding", "PhiCivilTime", "PhiCommands", "PhiConfiguration",
+            "PhiDetectorCluster", "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks",
+            "PhiEvents", "PhiGossip", "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications",
+            "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore",
+            "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",

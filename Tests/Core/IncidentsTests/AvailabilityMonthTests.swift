@@ -1,5 +1,6 @@
 import PhiAccrual
-import PhiIncidents
+import PhiAvailability
+import PhiEvents
 import PhiRequests
 import PhiTestSupport
 import Testing

@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import PhiAvailability
 import PhiEvents
 import PhiIncidents
 import PhiProbes

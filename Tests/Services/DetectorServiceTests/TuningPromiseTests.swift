@@ -1,7 +1,7 @@
 import PhiAccrual
+import PhiAvailability
 import PhiConfiguration
 import PhiEvents
-import PhiIncidents
 import PhiRequests
 import PhiTestSupport
 import PhiTuning

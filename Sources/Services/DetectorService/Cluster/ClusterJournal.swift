@@ -1,9 +1,9 @@
 import Logging
 import PhiAccrual
+import PhiAvailability
 import PhiConfiguration
 import PhiDurableFiles
 import PhiEvents
-import PhiIncidents
 import PhiRequests
 import PhiStateStore
 

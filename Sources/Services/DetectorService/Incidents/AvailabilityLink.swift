@@ -1,7 +1,7 @@
 import PhiAccrual
+import PhiAvailability
 import PhiEventLoop
 import PhiEvents
-import PhiIncidents
 import PhiRequests
 import PhiTuning
 import Synchronization

@@ -1,9 +1,9 @@
 import PhiAccrual
 import PhiAlertTiming
+import PhiAvailability
 import PhiConfiguration
 import PhiEventLoop
 import PhiEvents
-import PhiIncidents
 import PhiPlatform
 import PhiRequests
 import PhiZeroMQ

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAvailability
 import PhiEvents
 import PhiIncidents
 import PhiStateStore

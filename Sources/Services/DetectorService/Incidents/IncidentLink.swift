@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAvailability
 import PhiEventLoop
 import PhiEvents
 import PhiIncidents

@@ -2,6 +2,7 @@ import OrderedCollections
 import PhiAccrual
 import PhiAlertTiming
 import PhiEvents
+import PhiIncidents
 import PhiRequests
 import PhiTuning
 

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiAlertTiming
 import PhiEvents
+import PhiIncidents
 
 /// What availability needs of a published event. Times are Unix nanoseconds.
 package struct AvailabilityEvent: Hashable, Sendable {
