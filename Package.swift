@@ -103,24 +103,27 @@ let clients: [Target] = [
 ]
 
 let analysis: [Target] = [
+    .module(.analysis, "PhiArrivals", ["PhiBasics", "PhiPlainText", "PhiPlatform"], settings: .computing),
     .module(
-        .analysis, "PhiTraces", ["PhiBasics", "PhiCivilTime", "PhiCZlib", "PhiPlainText", "PhiPlatform"],
+        .analysis, "PhiTraces",
+        ["PhiArrivals", "PhiBasics", "PhiCivilTime", "PhiCZlib", "PhiPlainText", "PhiPlatform"],
         settings: .computing),
     .module(
         .analysis, "PhiRecordings",
-        ["PhiAccrual", "PhiBinaryCoding", "PhiCZlib", "PhiPlainText", "PhiPlatform", "PhiTraces"]),
+        ["PhiAccrual", "PhiArrivals", "PhiBinaryCoding", "PhiCZlib", "PhiPlainText", "PhiPlatform"]),
+    .module(.analysis, "PhiArrivalFiles", ["PhiAccrual", "PhiArrivals", "PhiRecordings", "PhiTraces"]),
     .module(
         .analysis, "PhiEvaluation",
         [
-            "PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiPlatform", "PhiRecordings",
-            "PhiRequests", "PhiTraces", "PhiTuning",
+            "PhiAccrual", "PhiAlertTiming", "PhiArrivals", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiPlatform",
+            "PhiRecordings", "PhiRequests", "PhiTuning",
         ],
         settings: .computing),
     .module(
         .analysis, "PhiComparison",
         [
-            "PhiAccrual", "PhiCMath", "PhiCSodium", "PhiEvaluation", "PhiNetworkProfiles", "PhiPlatform",
-            "PhiRecordings", "PhiTraces",
+            "PhiAccrual", "PhiArrivalFiles", "PhiArrivals", "PhiCMath", "PhiCSodium", "PhiEvaluation",
+            "PhiNetworkProfiles", "PhiPlatform", "PhiTraces",
         ],
         settings: .computing),
     .module(
@@ -130,8 +133,8 @@ let analysis: [Target] = [
     .module(
         .analysis, "PhiPlanning",
         [
-            "PhiAccrual", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiEvents", "PhiGossip", "PhiSimulation",
-            "PhiTraces",
+            "PhiAccrual", "PhiArrivals", "PhiCharts", "PhiCMath", "PhiEvaluation", "PhiEvents", "PhiGossip",
+            "PhiSimulation",
         ],
         settings: .computing),
     .module(.analysis, "PhiCharts", ["PhiCMath"]),
@@ -232,22 +235,23 @@ let programs: [Target] = [
     .module(
         .programs, "PhiWatching",
         [
-            "PhiAccrual", "PhiArrivalReport", "PhiClient", "PhiCommandSupport", "PhiConfiguration",
+            "PhiAccrual", "PhiArrivalReport", "PhiArrivals", "PhiClient", "PhiCommandSupport", "PhiConfiguration",
             "PhiDetectorCluster", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop", "PhiEvents",
             "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiRecordings", "PhiRequests",
-            "PhiTraces", "PhiZeroMQ",
+            "PhiZeroMQ",
         ]),
     .module(
         .programs, "PhiCommands",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiArrivalReport", "PhiChildProcesses", "PhiCivilTime", "PhiClient",
-            "PhiCommandSupport", "PhiComparison", "PhiComparisonReport", "PhiConfiguration", "PhiDetectorCluster",
-            "PhiDetectorHTTP", "PhiDetectorService", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks",
-            "PhiEventLoop", "PhiEvents", "PhiGossip", "PhiGossipService", "PhiHeartbeatRelay", "PhiInvitations",
-            "PhiLoadGenerator", "PhiNetworkProfiles", "PhiNodeCommands", "PhiNotifications", "PhiPlainText",
-            "PhiPlanning", "PhiPlatform", "PhiPlatformFoundation", "PhiProber", "PhiProbes", "PhiReceivingService",
-            "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces", "PhiWatching",
-            "PhiZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
+            "HeartbeatPublisher", "PhiAccrual", "PhiArrivalFiles", "PhiArrivalReport", "PhiArrivals",
+            "PhiChildProcesses", "PhiCivilTime", "PhiClient", "PhiCommandSupport", "PhiComparison",
+            "PhiComparisonReport", "PhiConfiguration", "PhiDetectorCluster", "PhiDetectorHTTP", "PhiDetectorService",
+            "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop", "PhiEvents", "PhiGossip",
+            "PhiGossipService", "PhiHeartbeatRelay", "PhiInvitations", "PhiLoadGenerator", "PhiNetworkProfiles",
+            "PhiNodeCommands", "PhiNotifications", "PhiPlainText", "PhiPlanning", "PhiPlatform",
+            "PhiPlatformFoundation", "PhiProber", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests",
+            "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTraces", "PhiWatching", "PhiZeroMQ", .argumentParser,
+            .logging, .serviceLifecycle, .unixSignals,
         ], folder: "PhiCommands", settings: .cold),
     .program("phi", ["PhiCommands", "PhiCommandSupport", "PhiCReplacements"]),
     .program("phi-beat", ["PhiBasics", "PhiCommandSupport", "PhiCReplacements", "PhiNodeCommands", .argumentParser]),
@@ -300,31 +304,30 @@ let tests: [Target] = [
         ["PhiAccrual", "PhiArrivalReport", "PhiComparison", "PhiComparisonReport", "PhiEvaluation", "PhiTestSupport"]),
     .tests(
         .analysis, "ComparisonTests",
-        [
-            "PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiRecordings", "PhiTestSupport",
-            "PhiTraces",
-        ]),
+        ["PhiAccrual", "PhiArrivalFiles", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiTestSupport"]),
     .tests(
         .analysis, "EvaluationTests",
         [
-            "PhiAccrual", "PhiBinaryCoding", "PhiEvaluation", "PhiRecordings", "PhiRequests", "PhiTestSupport",
-            "PhiTraces", "PhiTuning",
+            "PhiAccrual", "PhiArrivals", "PhiBinaryCoding", "PhiEvaluation", "PhiRecordings", "PhiRequests",
+            "PhiTestSupport", "PhiTraces", "PhiTuning",
         ], exclude: ["Fixtures"]),
     .tests(
         .analysis, "PlanningTests",
         [
-            "PhiAccrual", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation", "PhiTestSupport",
-            "PhiTraces",
+            "PhiAccrual", "PhiArrivals", "PhiComparison", "PhiNetworkProfiles", "PhiPlanning", "PhiSimulation",
+            "PhiTestSupport",
         ]),
     .tests(
         .analysis, "RecordingsTests",
-        ["PhiAccrual", "PhiBinaryCoding", "PhiRecordings", "PhiTestSupport", "PhiTraces"],
+        ["PhiAccrual", "PhiArrivalFiles", "PhiBinaryCoding", "PhiRecordings", "PhiTestSupport"],
         exclude: ["Golden"]),
     .tests(
         .analysis, "SimulationTests",
         ["PhiAccrual", "PhiEvents", "PhiNetworkProfiles", "PhiRequests", "PhiSimulation", "PhiTestSupport"],
         exclude: ["Scenarios"]),
-    .tests(.analysis, "TracesTests", ["PhiAccrual", "PhiCZlib", "PhiTestSupport", "PhiTraces"], exclude: ["Fixtures"]),
+    .tests(
+        .analysis, "TracesTests", ["PhiAccrual", "PhiArrivals", "PhiCZlib", "PhiTestSupport", "PhiTraces"],
+        exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
         [
@@ -347,11 +350,12 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorServiceTests",
         [
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalReport", "PhiAvailability",
-            "PhiBinaryCoding", "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "PhiDetectorService",
-            "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents", "PhiNetworkProfiles",
-            "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles",
-            "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalFiles", "PhiArrivalReport",
+            "PhiAvailability", "PhiBinaryCoding", "PhiClient", "PhiClientLifecycle", "PhiConfiguration",
+            "PhiDetectorService", "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents",
+            "PhiNetworkProfiles", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests",
+            "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging,
+            .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
@@ -367,11 +371,11 @@ let tests: [Target] = [
     .tests(
         .programs, "FuzzTests",
         [
-            "PhiAccrual", "PhiAvailability", "PhiBinaryCoding", "PhiCivilTime", "PhiCommands", "PhiConfiguration",
-            "PhiDetectorCluster", "PhiDetectorHTTP", "PhiDetectorService", "PhiEvaluation", "PhiEventHooks",
-            "PhiEvents", "PhiGossip", "PhiIncidents", "PhiInvitations", "PhiNetworkProfiles", "PhiNotifications",
-            "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiSimulation", "PhiStateStore",
-            "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
+            "PhiAccrual", "PhiArrivalFiles", "PhiArrivals", "PhiAvailability", "PhiBinaryCoding", "PhiCivilTime",
+            "PhiCommands", "PhiConfiguration", "PhiDetectorCluster", "PhiDetectorHTTP", "PhiDetectorService",
+            "PhiEvaluation", "PhiEventHooks", "PhiEvents", "PhiGossip", "PhiIncidents", "PhiInvitations",
+            "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRequests",
+            "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",

@@ -1,6 +1,7 @@
 import PhiAccrual
+import PhiArrivalFiles
+import PhiArrivals
 import PhiNetworkProfiles
-import PhiRecordings
 import PhiTraces
 
 /// A recording in memory: the fresh heartbeats of its nodes, in order of arrival.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTraces
+import PhiArrivals
 
 /// Phi as it is without the options of a replay. Its last level says which silences are outages, so that no detector and no policy
 /// on trial is its own judge.

@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTraces
+import PhiArrivals
 
 /// Runs recorded arrivals through the same `Detector` that watches live nodes, and measures its quality of service.
 ///

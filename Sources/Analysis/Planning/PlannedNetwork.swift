@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTraces
+import PhiArrivals
 
 /// The network between the nodes and a detector, as the delays of heartbeats on it.
 package struct PlannedNetwork: Sendable {

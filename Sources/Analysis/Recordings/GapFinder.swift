@@ -1,5 +1,5 @@
 import PhiAccrual
-import PhiTraces
+import PhiArrivals
 
 /// Why the time between two heartbeats of a node is no gap.
 enum SilenceCause: CaseIterable {

@@ -1,10 +1,10 @@
 import PhiAccrual
-import PhiTraces
+import PhiArrivals
 
 /// The arrivals in a recording, for other detectors than the recorded one. `GapFinder` decides what they are.
 ///
 /// Notes report each damaged part, and at the end the silences that are no gaps.
-final class RecordingArrivals: ArrivalSource {
+package final class RecordingArrivals: ArrivalSource {
     private let path: String
     private var reader: RecordingReader
     private var finder: GapFinder
@@ -13,11 +13,11 @@ final class RecordingArrivals: ArrivalSource {
     private var isDamaged = false
     private var isAtEnd = false
 
-    var nodes: [String] { finder.names }
-    var share: Double? { reader.share }
-    var end: Int64? { finder.latest?.nanoseconds }
+    package var nodes: [String] { finder.names }
+    package var share: Double? { reader.share }
+    package var end: Int64? { finder.latest?.nanoseconds }
 
-    init(path: String) throws(RecordingError) {
+    package init(path: String) throws(RecordingError) {
         // Listed once: a detector may add files meanwhile.
         let files = try RecordingReader.files([path])
         let names = try TraceExport.names(in: RecordingReader(files))
@@ -28,7 +28,7 @@ final class RecordingArrivals: ArrivalSource {
     }
 
     /// - Throws: Also at the end of a recording without heartbeats.
-    func next() throws(TraceError) -> TraceItem? {
+    package func next() throws(TraceError) -> TraceItem? {
         while position == items.count {
             guard !isAtEnd else { return nil }
             items.removeAll(keepingCapacity: true)
@@ -68,4 +68,8 @@ final class RecordingArrivals: ArrivalSource {
         items.append(
             .note(TraceNote("\(path.escapingControls): left out \(silences): \(causes.joined(separator: ", "))")))
     }
+}
+
+extension TraceError {
+    package init(_ error: RecordingError) { self.init(file: error.path.escapingControls, reason: error.reason) }
 }

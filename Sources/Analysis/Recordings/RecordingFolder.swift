@@ -1,7 +1,7 @@
 import PhiPlatform
 
 /// The files of one service's recording, oldest first.
-struct RecordingFolder {
+package struct RecordingFolder {
     struct File: Hashable {
         var path: String
         /// Numbers increase from file to file, regardless of the wall clock.
@@ -25,7 +25,7 @@ struct RecordingFolder {
         files.sort { ($0.number, $0.path) < ($1.number, $1.path) }
     }
 
-    static func isFolder(_ path: String) -> Bool {
+    package static func isFolder(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// What the user says about a trace. Each value overrides a guess.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Reads the recorded arrivals of one file, in order of arrival.
 ///
 /// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), kinds of message

@@ -1,11 +1,11 @@
 import PhiAccrual
 import PhiArrivalReport
+import PhiArrivals
 import PhiCommandSupport
 import PhiEvaluation
 import PhiEvents
 import PhiPlainText
 import PhiRecordings
-import PhiTraces
 
 /// Runs a replay, shows its progress, and writes its files.
 package final class ReplayOutput {

@@ -1,6 +1,6 @@
 import Foundation
 import PhiAccrual
-import PhiRecordings
+import PhiArrivalFiles
 import PhiTestSupport
 import Testing
 

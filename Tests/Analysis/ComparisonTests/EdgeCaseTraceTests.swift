@@ -1,8 +1,7 @@
 import Foundation
 import PhiAccrual
-import PhiRecordings
+import PhiArrivalFiles
 import PhiTestSupport
-import PhiTraces
 import Testing
 
 @testable import PhiComparison

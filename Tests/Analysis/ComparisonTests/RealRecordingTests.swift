@@ -1,8 +1,8 @@
 import Foundation
 import PhiAccrual
+import PhiArrivalFiles
 import PhiComparison
 import PhiNetworkProfiles
-import PhiRecordings
 import PhiTestSupport
 import Testing
 

@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import PhiArrivals
 import PhiEvaluation
 import PhiTraces
 import Testing

@@ -1,8 +1,8 @@
 import PhiAccrual
+import PhiArrivals
 import PhiNetworkProfiles
 import PhiPlanning
 import PhiSimulation
-import PhiTraces
 import Testing
 
 @Suite struct `A forecast` {

@@ -1,9 +1,9 @@
 import PhiAccrual
 import PhiBinaryCoding
 import PhiTestSupport
-import PhiTraces
 import Testing
 
+@testable import PhiArrivalFiles
 @testable import PhiRecordings
 
 @Suite struct `The gaps of a recording` {

@@ -1,4 +1,3 @@
-import PhiTraces
 import Testing
 
 @Suite struct `A gzipped trace` {

@@ -1,4 +1,5 @@
 import Foundation
+import PhiArrivals
 import PhiTestSupport
 import PhiTraces
 import Testing

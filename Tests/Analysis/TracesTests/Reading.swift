@@ -1,4 +1,5 @@
 import Foundation
+import PhiArrivals
 import PhiCZlib
 import PhiTraces
 

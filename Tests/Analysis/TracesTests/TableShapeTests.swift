@@ -1,4 +1,3 @@
-import PhiTraces
 import Testing
 
 @Suite struct `The shape of a table` {

@@ -1,4 +1,4 @@
-import PhiTraces
+import PhiArrivals
 import Testing
 
 @Suite struct `A table with other columns` {

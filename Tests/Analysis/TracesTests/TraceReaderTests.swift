@@ -1,6 +1,6 @@
 import Foundation
+import PhiArrivals
 import PhiTestSupport
-import PhiTraces
 import Testing
 
 @Suite struct `A trace` {

@@ -1,5 +1,4 @@
 import PhiTestSupport
-import PhiTraces
 import Testing
 
 /// A file that is misread, and for which the report only shows the data.

@@ -6,6 +6,7 @@ import PhiEvents
 import PhiIncidents
 import PhiTestSupport
 
+@testable import PhiArrivalFiles
 @testable import PhiEventHooks
 @testable import PhiNotifications
 @testable import PhiRecordings

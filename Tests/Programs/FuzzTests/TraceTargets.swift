@@ -1,3 +1,4 @@
+@testable import PhiArrivals
 @testable import PhiTraces
 
 extension FuzzTarget {

@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import PhiArrivalFiles
 import PhiArrivalReport
 import PhiBinaryCoding
 import PhiEvaluation

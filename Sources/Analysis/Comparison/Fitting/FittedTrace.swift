@@ -1,6 +1,7 @@
 import PhiAccrual
+import PhiArrivalFiles
+import PhiArrivals
 import PhiNetworkProfiles
-import PhiRecordings
 import PhiTraces
 
 /// The contribution of one recording to a profile.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The unpacked bytes of a trace, in pieces of any length.
 final class ByteReader {
     static let maxPiece = 1 << 20  // bytes

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// What the name of a column suggests. Its contents decide whether that is so.
 ///
 /// A name consists of words, whatever separates them: `recv_ms`, `Time (ms)`, `timestampMs`, and `host.name` have two.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Chooses what says whose heartbeat a row is: a node is what repeats.
 struct NodeChoice {
     enum Nodes: Equatable {

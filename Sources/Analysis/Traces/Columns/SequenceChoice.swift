@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Chooses the column of sequence numbers: they rise by about one for each node, and by more only after a longer gap.
 struct SequenceChoice {
     private(set) var column: Int?

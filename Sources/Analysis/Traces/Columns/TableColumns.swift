@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The columns that were chosen from a table. They turn its rows into arrivals.
 struct TableColumns {
     let others: OtherColumns

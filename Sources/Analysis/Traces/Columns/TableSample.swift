@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Rows of a file from which its columns are chosen: the first ones, and others at equal distances up to its end.
 ///
 /// The first rows show what follows what. The others show what the first may lack, such as the second node of a file that is

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// Chooses the column of arrival times, and that of sending times: a time is what parses as one and advances.

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// Reads the times of one column, or of several that have their parts, such as a date and a time of day.

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// The output of ping with a time on each line, from `ping -D`, `fping -D`, `ping --apple-time`, `ping | ts`, or a script.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// A line of ping that reports a reply, in any language.
 ///
 /// ```text

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The nodes of a log of ping. Each run resolves its name anew, so the addresses of one name are one node.
 struct PingTargets {
     /// The first address of each node.

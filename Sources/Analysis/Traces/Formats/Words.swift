@@ -1,3 +1,5 @@
+import PhiArrivals
+
 // What the formats of lines share. All results point into the line.
 
 extension UnsafeRawBufferPointer {

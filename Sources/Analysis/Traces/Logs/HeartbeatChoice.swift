@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// Decides which lines of a log are its heartbeats, or that the user must say so.

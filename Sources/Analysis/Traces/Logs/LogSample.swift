@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The wordings of a log, each with its number of lines, and with its first lines as a sample.
 struct LogSample {
     struct Entry {

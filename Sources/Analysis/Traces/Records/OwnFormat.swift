@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Phi's own trace format: CSV with any number of nodes and whole nanoseconds.
 struct OwnFormat: LineFormat {
     static let header = "node,seq,sent_ns,arrival_ns"

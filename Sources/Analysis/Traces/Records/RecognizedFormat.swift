@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiPlainText
 
 /// The format of a file, as its first bytes or lines show it.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The columns of a file, and the cells that its present record has in them.
 final class RecordFields {
     static let maxColumns = 4096

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// A format of text that has one record on a line, with the state that its parser keeps between lines.
 ///
 /// It is a value: the reader keeps a copy from the start, with which it can read the file again.
@@ -75,18 +77,6 @@ struct RecordedArrival {
     var sequence: Int64?  // nil: the arrivals of the node are counted
     var sent: Int64?  // ns
     var arrival: Int64  // ns
-}
-
-/// Why a row is no heartbeat.
-package enum DropReason: String, Hashable, Sendable, CaseIterable, Encodable {
-    case failedCheck = "failed_check"
-    case noTime = "no_time"
-    case noNode = "no_node"
-    /// Another kind of record, such as a packet without a sender.
-    case otherKind = "other_kind"
-    /// The last record of a file whose writer was stopped.
-    case incomplete
-    case unreadable
 }
 
 /// Why a record is invalid: what it must be, and what was found.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Gives the records of a file, from its start.
 protocol RecordSource {
     /// The cells of the last record, if it was `fields`.

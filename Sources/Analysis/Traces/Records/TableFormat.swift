@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// A table as programs and spreadsheets write it. Its layout says where its rows begin; which columns matter is decided later.

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// Where the header and the rows of a table are, and what separates its cells.

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The lines of a file by which its format is recognised: the first ones, or those after a long preamble.
 struct TraceHead {
     static let maxLines = 200

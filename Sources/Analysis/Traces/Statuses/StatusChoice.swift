@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Chooses the columns that mark failed checks.
 struct StatusChoice {
     /// Nil if the table has no such column.

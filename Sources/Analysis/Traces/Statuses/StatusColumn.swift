@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// A column that says whether a check succeeded. A failed check is no heartbeat.

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// Counts what the statuses of all rows said, so that a status that was not understood gets a warning.

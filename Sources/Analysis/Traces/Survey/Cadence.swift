@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// How many lines come at a steady pace, if they are divided among nodes in a certain way.
@@ -18,7 +19,7 @@ struct Cadence {
             let gaps = zip(times.dropFirst(), times).map(-)
             let interval = gaps.median ?? 0
             let near = zip(gaps, [0] + gaps).count { gap, before in
-                isSteady(gap, beside: interval) || isSteady(gap, beside: before)
+                NodePace.isSteady(gap, beside: interval) || NodePace.isSteady(gap, beside: before)
             }
             self.times = times
             self.interval = interval
@@ -60,8 +61,6 @@ struct Cadence {
         let isHabit = firsts.count > 3 && firsts.count * 4 <= times.count * 3
         return isHabit && Node(firsts).interval >= 5 * spanOfCopies ? firsts : nil
     }
-
-    static func isSteady(_ gap: Double, beside other: Double) -> Bool { gap > 0 && abs(gap - other) <= other / 4 }
 
     /// The share of the gaps that are steady.
     var steadiness: Double { Double(steadyGaps) / Double(max(1, nodes.values.total(\.trials))) }

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// Counts the rows that are no heartbeats: by their reasons, by their fixed words, and failed checks also by their nodes.

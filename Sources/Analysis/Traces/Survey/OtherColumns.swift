@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// The columns that a reading has not used. Phi shows their values, and tries them if it has found no nodes.

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiPlainText
 import PhiPlatform
 

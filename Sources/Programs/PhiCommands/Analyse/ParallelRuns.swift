@@ -1,7 +1,7 @@
+import PhiArrivalFiles
+import PhiArrivals
 import PhiCommandSupport
 import PhiComparison
-import PhiRecordings
-import PhiTraces
 import Synchronization
 
 /// A recording to compare detectors on, not yet loaded into memory.

@@ -1,6 +1,7 @@
 import ArgumentParser
 import HeartbeatPublisher
 import PhiAccrual
+import PhiArrivals
 import PhiCommandSupport
 import PhiConfiguration
 import PhiEvents
@@ -8,7 +9,6 @@ import PhiHeartbeatRelay
 import PhiNetworkProfiles
 import PhiPlanning
 import PhiRecordings
-import PhiTraces
 import PhiZeroMQ
 
 struct PlanCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import PhiAccrual
+import PhiArrivals
 import PhiCommandSupport
-import PhiTraces
 import Synchronization
 
 /// Prints what was left out of recordings and what is doubtful about traces, and keeps the summaries of traces for the report.

@@ -2,7 +2,6 @@ import PhiAccrual
 import PhiArrivalReport
 import PhiEvaluation
 import PhiRequests
-import PhiTraces
 
 /// The sentences of a replay, for the terminal and for the page: how regular the heartbeats are, when nodes were down, and what
 /// the detector has made of that. `ReplayAdvice` says what to set.

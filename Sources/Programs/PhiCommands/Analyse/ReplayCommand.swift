@@ -5,7 +5,6 @@ import PhiEvaluation
 import PhiEvents
 import PhiNetworkProfiles
 import PhiRecordings
-import PhiTraces
 
 struct ReplayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

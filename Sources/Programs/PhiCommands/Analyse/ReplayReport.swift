@@ -1,10 +1,10 @@
 import PhiAccrual
 import PhiArrivalReport
+import PhiArrivals
 import PhiCommandSupport
 import PhiEvaluation
 import PhiEvents
 import PhiRequests
-import PhiTraces
 
 /// The result of a replay: one JSON object, or a table.
 struct ReplayReport: Encodable {

@@ -1,11 +1,12 @@
 import ArgumentParser
 import PhiAccrual
+import PhiArrivalFiles
 import PhiArrivalReport
+import PhiArrivals
 import PhiCommandSupport
 import PhiEvaluation
 import PhiEvents
 import PhiRecordings
-import PhiTraces
 import PhiWatching
 
 /// Carries out `phi replay` with the chosen model.

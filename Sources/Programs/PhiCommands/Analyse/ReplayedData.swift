@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiArrivalReport
+import PhiArrivals
 import PhiEvents
-import PhiTraces
 
 /// What a replay has taken from its file, so that a reader sees whether that is what the file means.
 struct ReplayedData {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import PhiAccrual
+import PhiArrivals
 import PhiCommandSupport
 import PhiComparison
 import PhiConfiguration

@@ -1,10 +1,10 @@
 import ArgumentParser
 import PhiAccrual
+import PhiArrivals
 import PhiClient
 import PhiCommandSupport
 import PhiEvents
 import PhiRequests
-import PhiTraces
 
 extension Parsing {
     /// Bounds alone, as in `after=7s`, change the default policy.

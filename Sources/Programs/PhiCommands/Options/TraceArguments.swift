@@ -1,7 +1,8 @@
 import ArgumentParser
+import PhiArrivalFiles
+import PhiArrivals
 import PhiCivilTime
 import PhiCommandSupport
-import PhiRecordings
 import PhiTraces
 
 /// The options of all commands that read traces. Each overrides a guess.

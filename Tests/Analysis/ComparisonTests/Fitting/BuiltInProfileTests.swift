@@ -1,7 +1,7 @@
 import Foundation
 import PhiAccrual
+import PhiArrivalFiles
 import PhiNetworkProfiles
-import PhiRecordings
 import PhiTestSupport
 import Testing
 

@@ -1,4 +1,4 @@
-import PhiTraces
+import PhiArrivals
 import Testing
 
 @Suite struct `Output of programs like ping` {

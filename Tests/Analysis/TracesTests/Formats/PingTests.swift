@@ -1,4 +1,4 @@
-import PhiTraces
+import PhiArrivals
 import Testing
 
 /// The lines are output of iputils 20221126, from real runs or with changed numbers and addresses.

@@ -50,28 +50,8 @@ package struct TraceNote: Hashable, Sendable {
 
     package init(_ text: String, isDamage: Bool = false) { (self.text, self.isDamage) = (text, isDamage) }
 
-    init(_ summary: TraceSummary) {
+    package init(_ summary: TraceSummary) {
         self.init(summary.title)
         self.summary = summary
-    }
-}
-
-/// A trace as a source of arrivals. Its only other item is a note with its summary.
-package final class TraceFile: ArrivalSource {
-    private var reader: TraceReader
-    private var isSummarized = false
-
-    /// The parameters and errors are those of `TraceReader`.
-    package init(path: String, options: TraceOptions = TraceOptions(), presumesOrder: Bool = false) throws(TraceError) {
-        reader = try TraceReader(path: path, options: options, presumesOrder: presumesOrder)
-    }
-
-    package var nodes: [String] { reader.nodes }
-    package var share: Double? { reader.share }
-    package var end: Int64? { reader.end }
-    package func next() throws(TraceError) -> TraceItem? {
-        if let row = try reader.next() { return .arrival(row) }
-        defer { isSummarized = true }
-        return isSummarized ? nil : .note(TraceNote(reader.summary))
     }
 }

@@ -4,26 +4,26 @@ import PhiBasics
 package struct NodePace: Hashable, Sendable {
     package var name: String
     package private(set) var heartbeats = 0
-    package internal(set) var failedChecks = 0
+    package var failedChecks = 0
     /// When the first of the checks has failed that came before its first heartbeat.
-    package internal(set) var failedSince: Int64?
+    package var failedSince: Int64?
     package private(set) var firstArrival: Int64 = 0
     package private(set) var longestGap = 0.0
     package private(set) var startOfLongestGap: Int64 = 0
-    private(set) var lastArrival: Int64 = 0
+    package private(set) var lastArrival: Int64 = 0
     private var gaps = LengthTally()
     private var lastGap = 0.0
     /// How many gaps were like the one before them.
     private var repeatedGaps = 0
     /// Whether its rows have sequence numbers.
-    var isNumbered = false
+    package var isNumbered = false
     /// Whether a check has found it down since its last heartbeat.
-    package internal(set) var isDown = false
+    package var isDown = false
     /// Whether it sends each heartbeat several times; nil until two of its rows are close together.
-    var sendsCopies: Bool?
+    package var sendsCopies: Bool?
 
     /// Fewer heartbeats may have or lack a pace by chance.
-    static let minHeartbeats = 10
+    package static let minHeartbeats = 10
 
     package init(name: String) { self.name = name }
 
@@ -45,8 +45,12 @@ package struct NodePace: Hashable, Sendable {
             longestGap = gap
             startOfLongestGap = lastArrival
         }
-        if Cadence.isSteady(gap, beside: lastGap) { repeatedGaps += 1 }
+        if Self.isSteady(gap, beside: lastGap) { repeatedGaps += 1 }
         lastGap = gap
+    }
+
+    package static func isSteady(_ gap: Double, beside other: Double) -> Bool {
+        gap > 0 && abs(gap - other) <= other / 4
     }
 
     /// The median.
@@ -56,7 +60,7 @@ package struct NodePace: Hashable, Sendable {
     /// Whether most of its gaps are within half of the usual gap, are like the gap before them, or are explained by failed checks.
     /// A third of the gaps between random rows are so, and half of those of two nodes under one name. Rows with a long series of
     /// sequence numbers come from one sender, however irregular that is.
-    var keepsPace: Bool {
+    package var keepsPace: Bool {
         guard let usualGap, gaps.count > 1 else { return false }
         let usual = gaps.count { $0 > 0 && abs($0 - usualGap) <= usualGap / 2 } - 1
         let explained = max(usual, repeatedGaps) + failedChecks

@@ -5,23 +5,6 @@ package struct RecordedDelays: Hashable, Sendable {
     /// In order of arrival, in nanoseconds; at least two.
     package let delays: [Int64]
 
-    /// The delays of the node with the most heartbeats.
-    /// - Throws: If the file cannot be read, or if no node in it has two heartbeats.
-    package init(
-        ofFile path: String, options: TraceOptions = TraceOptions(), onNote: (TraceNote) -> Void = { _ in }
-    ) throws(TraceError) {
-        var reader = try TraceReader(path: path, options: options)
-        var rows: [Int: [TraceRow]] = [:]
-        while let row = try reader.next() { rows[row.node, default: []].append(row) }
-        onNote(TraceNote(reader.summary))
-        let longest = rows.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }?.value ?? []
-        guard let recorded = RecordedDelays(longest) else {
-            throw TraceError(
-                file: path, reason: "cannot compute delays: no node in this file has two or more heartbeats")
-        }
-        self = recorded
-    }
-
     /// - Parameter rows: Heartbeats of one node, in order of arrival.
     /// - Returns: Nil if there are not two heartbeats in order.
     package init?(_ rows: [TraceRow]) {

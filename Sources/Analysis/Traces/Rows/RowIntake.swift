@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Receives the arrivals of a file in the order of the file, numbers their nodes, and counts what is dropped.
 struct RowIntake {
     static let maxNodes = 1_000_000

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Continues the sequence numbers of one node where its counter turns over or starts again.
 ///
 /// A number that falls may also be that of a heartbeat that is out of order. The time since the newest heartbeat, and the

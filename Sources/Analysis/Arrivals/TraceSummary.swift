@@ -12,6 +12,18 @@ package struct TraceSummary: Hashable, Sendable {
         package var sent: String?
         package var status: String?
         package var ignored: [String]
+
+        package init(
+            time: [String], node: [String], sequence: String? = nil, sent: String? = nil, status: String? = nil,
+            ignored: [String]
+        ) {
+            self.time = time
+            self.node = node
+            self.sequence = sequence
+            self.sent = sent
+            self.status = status
+            self.ignored = ignored
+        }
     }
 
     /// The kinds of message in a log, by their fixed words.
@@ -19,10 +31,20 @@ package struct TraceSummary: Hashable, Sendable {
         package struct Kind: Hashable, Sendable, Encodable {
             package var message: String
             package var lines: Int
+
+            package init(message: String, lines: Int) {
+                self.message = message
+                self.lines = lines
+            }
         }
         package var heartbeat: String
         /// The most notable ones.
         package var leftOut: [Kind] = []
+
+        package init(heartbeat: String, leftOut: [Kind] = []) {
+            self.heartbeat = heartbeat
+            self.leftOut = leftOut
+        }
 
         private enum CodingKeys: String, CodingKey {
             case heartbeat
@@ -35,6 +57,12 @@ package struct TraceSummary: Hashable, Sendable {
         package let example: String
         package let reason: DropReason
         package var rows = 0
+
+        package init(example: String, reason: DropReason, rows: Int = 0) {
+            self.example = example
+            self.reason = reason
+            self.rows = rows
+        }
     }
 
     /// A column with few values that Phi has not used. The shares are those of a sample.
@@ -42,12 +70,23 @@ package struct TraceSummary: Hashable, Sendable {
         package struct Value: Hashable, Sendable, Encodable {
             package let text: String
             package let share: Double
+
+            package init(text: String, share: Double) {
+                self.text = text
+                self.share = share
+            }
         }
         package let column: String
         /// The number of its values.
         package let different: Int
         /// The most frequent ones.
         package let values: [Value]
+
+        package init(column: String, different: Int, values: [Value]) {
+            self.column = column
+            self.different = different
+            self.values = values
+        }
     }
 
     package var file: String  // the given path, or “standard input”
@@ -74,7 +113,7 @@ package struct TraceSummary: Hashable, Sendable {
     /// Arrivals that are duplicates or out of order, from which detectors learn nothing.
     package var repeated = 0
     /// The column that was taken for sequence numbers because of its values alone.
-    var guessedSequence: String?
+    package var guessedSequence: String?
     /// How often a counter started again, other than by turning over.
     package var restarts = 0
     package var wasSorted = false
@@ -83,11 +122,14 @@ package struct TraceSummary: Hashable, Sendable {
     /// Signs that the file was misread, so that no result can be trusted. Each is one sentence.
     package var doubts: [String] = []
     /// Lesser doubts.
-    var remarks: [String]
+    package var remarks: [String]
     package var warnings: [String] { doubts + remarks }
 
-    init(file: String, _ description: FormatDescription) {
-        (self.file, format, title, remarks) = (file, description.key, description.title, description.warnings)
+    package init(file: String, format: String, title: String, remarks: [String]) {
+        self.file = file
+        self.format = format
+        self.title = title
+        self.remarks = remarks
     }
 
     /// Says which lines of a log were taken for heartbeats; nil if there was no choice.
@@ -116,7 +158,7 @@ package struct TraceSummary: Hashable, Sendable {
     }
 
     /// Nil if there are none.
-    var droppedRows: String? {
+    package var droppedRows: String? {
         var parts = DropReason.allCases.compactMap { reason in dropped[reason].map(reason.phrase) }
         if repeated > 0 { parts.append("\(repeated) duplicate or out of order") }
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
@@ -125,19 +167,6 @@ package struct TraceSummary: Hashable, Sendable {
     private static func list(_ names: [String], _ separator: String = ", ") -> String {
         names.prefix(6).map { quoted($0) }.joined(separator: separator)
             + (names.count > 6 ? ", and \(names.count - 6) more" : "")
-    }
-}
-
-extension DropReason {
-    package func phrase(_ count: Int) -> String {
-        switch self {
-        case .failedCheck: counted(count, "failed check")
-        case .noTime: "\(count) without a time"
-        case .noNode: "\(count) without a node"
-        case .otherKind: "\(count) of another kind"
-        case .incomplete: "\(count) incomplete"
-        case .unreadable: "\(count) unreadable"
-        }
     }
 }
 

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 import PhiPlainText
 

@@ -1,4 +1,6 @@
 import PhiAccrual
+import PhiArrivals
+import PhiRecordings
 import PhiTraces
 
 /// A path from which arrivals are read: a trace, a recording's folder, or one file of a recording.
@@ -24,8 +26,4 @@ package struct ArrivalFile: Sendable {
         guard isRecording else { return try TraceFile(path: path, options: options, presumesOrder: presumingOrder) }
         do throws(RecordingError) { return try RecordingArrivals(path: path) } catch { throw TraceError(error) }
     }
-}
-
-extension TraceError {
-    init(_ error: RecordingError) { self.init(file: error.path.escapingControls, reason: error.reason) }
 }

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// Counts the lines that cannot be read. A few are skipped, with a warning. Many show that the file is misread.
 struct OddLines {
     private var count = 0

@@ -1,14 +1,6 @@
-/// The unit of times that are numbers.
-package enum TimeUnit: String, Hashable, Sendable, CaseIterable {
-    case seconds = "s"
-    case milliseconds = "ms"
-    case microseconds = "us"
-    case nanoseconds = "ns"
-    case minutes = "min"
-    case hours = "h"
-    /// As spreadsheets count them, from 30 December 1899.
-    case days = "d"
+import PhiArrivals
 
+extension TimeUnit {
     /// The unit of a cell such as `1500 ms`, with the bytes that follow its number.
     static func written(atEndOf cell: UnsafeRawBufferPointer) -> (unit: TimeUnit, suffix: [UInt8])? {
         guard let end = cell.lastIndex(where: \.isDecimalDigit), end + 1 < cell.count,

@@ -8,7 +8,7 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether a trace that was presumed to be in order is not. It can be read without that presumption.
     package var needsSorting = false
     /// Whether it concerns only its line, so that the following lines can be read.
-    var isOfOneLine = false
+    package var isOfOneLine = false
 
     package init(file: String, line: Int? = nil, reason: String) {
         (self.file, self.line, self.reason) = (file, line, reason)
@@ -20,18 +20,18 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The reason, with the remedy if it quotes bytes that are no text.
-    var explanation: String {
+    package var explanation: String {
         reason.isGarbled ? "\(reason); \u{FFFD} stands for bytes that are not UTF-8: \(TextEncoding.remedy)" : reason
     }
 }
 
 /// File contents, made safe for an error message: quoted, shortened, with control characters escaped.
-func quoted(_ found: UnsafeRawBufferPointer, limit: Int = 60) -> String {
+package func quoted(_ found: UnsafeRawBufferPointer, limit: Int = 60) -> String {
     let text = String(decoding: found.prefix(4 * limit), as: UTF8.self).unicodeScalars
     let shown = text.prefix(limit).map { $0.escaped(asASCII: $0.properties.generalCategory == .control) }.joined()
     return "\"" + shown + (text.count > limit || found.count > 4 * limit ? "…\"" : "\"")
 }
 
-func quoted(_ found: String, limit: Int = 60) -> String {
+package func quoted(_ found: String, limit: Int = 60) -> String {
     Array(found.utf8).withUnsafeBytes { quoted($0, limit: limit) }
 }

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// Watches the times of a file, in its own order, for what cannot be meant. `checkPace` judges the sorted result.

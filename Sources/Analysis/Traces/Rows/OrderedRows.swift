@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// The rows of a file in order of time, with nodes numbered by their first arrivals.
 ///
 /// It reads the whole file and sorts it. Only a file in Phi's own format can be presumed to be in order, and is then read
