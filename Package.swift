@@ -25,7 +25,7 @@ let base: [Target] = [
     .cLibrary("PhiCLinux"),
     .cLibrary("PhiCPrefetch"),
     .cLibrary("PhiCMath"),
-    .module(.base, "PhiBasics", settings: .detecting),
+    .module(.base, "PhiBasics", ["PhiCPrefetch"], settings: .detecting),
     .module(.base, "PhiBinaryCoding", ["PhiBasics"], settings: .detecting),
     .module(.base, "PhiPlainText", settings: .computing),
     // The calls of Linux and of its C library.
@@ -47,7 +47,7 @@ let core: [Target] = [
     .module(.core, "PhiHeartbeatFormat", ["PhiBasics", "PhiCSodium", "PhiPlatformFoundation"]),
     .module(.core, "PhiJobs", ["PhiBasics", "PhiBinaryCoding"], settings: .computing),
     .module(
-        .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiCPrefetch", "PhiJobs"],
+        .core, "PhiAccrual", ["PhiBasics", "PhiBinaryCoding", "PhiCMath", "PhiJobs"],
         folder: "PhiAccrual",
         settings: .detecting),
     .module(
@@ -266,6 +266,7 @@ let tests: [Target] = [
         name: "PhiSocketTestSupport", dependencies: ["PhiZeroMQ"], path: "Tests/SocketTestSupport",
         swiftSettings: .strict),
     .target(name: "PhiCSerialTests", path: "Tests/CSerialTests"),
+    .tests(.base, "BasicsTests", ["PhiBasics", "PhiTestSupport"]),
     .tests(.base, "BinaryCodingTests", ["PhiBinaryCoding"]),
     .tests(.base, "CivilTimeTests", ["PhiCivilTime", "PhiPlatform"]),
     .tests(.base, "CurlTests", ["PhiCurl"]),

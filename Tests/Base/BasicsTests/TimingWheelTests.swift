@@ -1,7 +1,6 @@
+import PhiBasics
 import PhiTestSupport
 import Testing
-
-@testable import PhiAccrual
 
 @Suite struct `A timing wheel` {
     /// A reference implementation with a sorted array.

@@ -1,20 +1,20 @@
 /// Finds a node's slot by its key: open addressing, linear probing, no tombstones.
-package struct KeyTable: Sendable {
+@usableFromInline package struct KeyTable: Sendable {
     /// Key and slot side by side, so that most look-ups cost one cache miss.
-    private struct Bucket {
-        var key: UInt64 = 0
-        var slot = -1  // −1: empty
+    @usableFromInline struct Bucket: Sendable {
+        @usableFromInline var key: UInt64 = 0
+        @usableFromInline var slot = -1  // −1: empty
     }
-    private var buckets = Array(repeating: Bucket(), count: 16)
+    @usableFromInline var buckets = Array(repeating: Bucket(), count: 16)
     package private(set) var count = 0
-    private let seed: UInt64
+    @usableFromInline let seed: UInt64
 
     package init(seed: UInt64 = 0) { self.seed = seed }
 
-    private var mask: Int { buckets.count - 1 }
+    @inlinable var mask: Int { buckets.count - 1 }
 
     /// Keys should be hashes, but hostile senders may choose them, so they are mixed with the seed.
-    func home(of key: UInt64) -> Int {
+    @inlinable package func home(of key: UInt64) -> Int {
         // The finalizer of MurmurHash3: each bit of the key changes each bit of the result with even odds.
         var mixed = key ^ seed
         mixed = (mixed ^ (mixed >> 33)) &* 0xFF51_AFD7_ED55_8CCD
@@ -23,11 +23,11 @@ package struct KeyTable: Sendable {
     }
 
     /// Prefetches a key's bucket.
-    @inline(__always) func prefetch(_ key: UInt64) {
+    @inlinable @inline(__always) package func prefetch(_ key: UInt64) {
         buckets.prefetch(home(of: key))
     }
 
-    package subscript(key: UInt64) -> Int? {
+    @inlinable package subscript(key: UInt64) -> Int? {
         var bucket = home(of: key)
         while buckets[bucket].slot >= 0 {
             if buckets[bucket].key == key { return buckets[bucket].slot }
@@ -71,7 +71,7 @@ package struct KeyTable: Sendable {
     private mutating func grow() { rebuild(buckets.count * 2) }
 
     /// Gives the memory back that many keys needed which were removed since.
-    mutating func shrink() {
+    package mutating func shrink() {
         var size = buckets.count
         while size > 16, count * 8 < size { size /= 2 }
         if size < buckets.count { rebuild(size) }

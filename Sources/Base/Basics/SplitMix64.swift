@@ -1,12 +1,12 @@
 /// A small generator of pseudo-random numbers. Its whole state is its seed, so equal seeds give equal numbers.
 ///
 /// Not for secrets. Source: Steele, Lea and Flood, “Fast splittable pseudorandom number generators”, OOPSLA 2014.
-package struct SplitMix64: RandomNumberGenerator, Sendable {
-    var state: UInt64
+@usableFromInline package struct SplitMix64: RandomNumberGenerator, Sendable {
+    @usableFromInline package var state: UInt64
 
     package init(seed: UInt64) { state = seed }
 
-    package mutating func next() -> UInt64 {
+    @inlinable package mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         var mixed = state
         mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9

@@ -2,12 +2,12 @@ import PhiCPrefetch
 
 extension Array {
     /// Number of elements from which on an array lies in huge pages. In a smaller one, the unused part of the last page would count.
-    private static var minInHugePages: Int { 1 << 18 }
+    @inlinable static var minInHugePages: Int { 1 << 18 }
 
     /// An empty array with room for this many elements, which are accessed in random order.
     ///
     /// With a million nodes, huge pages save a fifth of the time of a heartbeat: the processor has to look up fewer addresses.
-    init(reservingForRandomAccess capacity: Int) {
+    @inlinable package init(reservingForRandomAccess capacity: Int) {
         self.init(unsafeUninitializedCapacity: capacity) { memory, _ in
             guard capacity >= Self.minInHugePages else { return }
             phi_prefer_huge_pages(memory.baseAddress, capacity * MemoryLayout<Element>.stride)
@@ -15,7 +15,7 @@ extension Array {
     }
 
     /// The same as `append`, for an array that is accessed in random order.
-    mutating func appendForRandomAccess(_ element: Element) {
+    @inlinable package mutating func appendForRandomAccess(_ element: Element) {
         if count == capacity, count >= Self.minInHugePages {
             var larger = Self(reservingForRandomAccess: 2 * count)
             larger += self
@@ -25,13 +25,13 @@ extension Array {
     }
 
     /// Removes the elements from an index on, and gives their memory back.
-    mutating func release(from end: Int) {
+    @inlinable package mutating func release(from end: Int) {
         // `removeLast` would keep the memory.
         if end < count { self = Array(self[..<end]) }
     }
 
     /// Prefetches one element. Its size is a constant, so the compiler unrolls the loop.
-    @inline(__always) func prefetch(_ index: Int) {
+    @inlinable @inline(__always) package func prefetch(_ index: Int) {
         withUnsafeBufferPointer { elements in
             guard elements.indices.contains(index), let first = elements.baseAddress else { return }
             let (start, size) = (UnsafeRawPointer(first + index), MemoryLayout<Element>.size)
@@ -42,7 +42,7 @@ extension Array {
     }
 
     /// Prefetches some elements into the cache, and does not wait for them.
-    @inline(__always) func prefetch(_ elements: Range<Int>) {
+    @inlinable @inline(__always) package func prefetch(_ elements: Range<Int>) {
         withUnsafeBytes { bytes in
             guard let start = bytes.baseAddress else { return }
             let end = Swift.min(elements.upperBound, count) * MemoryLayout<Element>.stride

@@ -10,7 +10,7 @@
 ///
 /// Source: Varghese and Lauck, “Hashed and hierarchical timing wheels”, SOSP 1987, scheme 7; bitmaps of occupied slots
 /// replace the per-tick visit.
-package struct TimingWheel: Sendable {
+@usableFromInline package struct TimingWheel: Sendable {
     /// Nanoseconds per tick, as a power of two: 2¹⁸ ns ≈ 0.26 ms. Slots of the second wheel are 67 ms long, and it
     /// reaches 17 s ahead. An entry due in some seconds is therefore moved once, and never with many others.
     private static let tickBits: UInt64 = 18
@@ -21,8 +21,8 @@ package struct TimingWheel: Sendable {
     /// Number of due entries at which `turn` stops.
     private static let maxPassed = 4096
 
-    private struct Entry {
-        var instant: Int64 = .max  // .max: not scheduled
+    @usableFromInline struct Entry: Sendable {
+        @usableFromInline var instant: Int64 = .max  // .max: not scheduled
         /// The instant that its place is for: its own, or an earlier one.
         var filed: Int64 = .max
         var next: Int32 = nowhere
@@ -31,7 +31,7 @@ package struct TimingWheel: Sendable {
     }
     /// Converts a place, which is wheel · 256 + slot, to a number below `nowhere`, and back.
     private static func link(to place: Int) -> Int { -2 - place }
-    private var entries: [Entry] = []
+    @usableFromInline var entries: [Entry] = []
     private var heads = [Int32](repeating: nowhere, count: wheels * slots)
     private var occupied = [UInt64](repeating: 0, count: wheels * slots / 64)  // a bit per place
     /// The result of `findNextSlot`, until `occupied` changes. Each batch of heartbeats asks for it, and few change it.
@@ -43,9 +43,9 @@ package struct TimingWheel: Sendable {
     package init() {}
 
     /// When `entry` is due; `Int64.max` if it is not scheduled.
-    package func instant(of entry: Int) -> Int64 { entry < entries.count ? entries[entry].instant : .max }
+    @inlinable package func instant(of entry: Int) -> Int64 { entry < entries.count ? entries[entry].instant : .max }
     /// Prefetches an entry.
-    @inline(__always) func prefetch(_ entry: Int) { entries.prefetch(entry) }
+    @inlinable @inline(__always) package func prefetch(_ entry: Int) { entries.prefetch(entry) }
 
     /// Schedules `entry` at `instant`, instead of its earlier instant.
     package mutating func schedule(_ entry: Int, at instant: Int64) {
@@ -66,7 +66,7 @@ package struct TimingWheel: Sendable {
 
     /// Removes the entries from this one on, and gives their memory back.
     /// - Precondition: They are not scheduled.
-    mutating func release(from entry: Int) {
+    package mutating func release(from entry: Int) {
         entries.release(from: entry)
         imminent.removeAll(from: entry)
     }
@@ -88,7 +88,7 @@ package struct TimingWheel: Sendable {
     }
 
     /// The earliest entry due at `now` or before; it stays scheduled.
-    mutating func firstDue(at now: Int64) -> Int? {
+    package mutating func firstDue(at now: Int64) -> Int? {
         let target = Self.tick(of: now)
         while true {
             settleImminent()
@@ -112,7 +112,7 @@ package struct TimingWheel: Sendable {
     /// `nextInstant` may become more exact.
     ///
     /// - Returns: False if no slot is left that begins at `now` or before, or if many entries are due: the heap must stay small.
-    mutating func turn(towards now: Int64) -> Bool {
+    package mutating func turn(towards now: Int64) -> Bool {
         guard imminent.count < Self.maxPassed, let slot = nextSlot(), slot.tick <= Self.tick(of: now) else {
             return false
         }
@@ -236,52 +236,6 @@ package struct TimingWheel: Sendable {
             if found.filed == first.instant, found.instant == first.instant { return }
             imminent.removeFirst()
             if found.filed == first.instant { file(first.entry) }
-        }
-    }
-}
-
-/// A binary heap of instants, the earliest first. At equal instants the lower entry comes first, so the order does not
-/// depend on the order of insertion.
-struct InstantHeap: Sendable {
-    struct Element: Sendable {
-        var instant: Int64
-        var entry: Int
-        func precedes(_ other: Element) -> Bool { (instant, entry) < (other.instant, other.entry) }
-    }
-    private var elements: [Element] = []
-
-    var first: Element? { elements.first }
-    var count: Int { elements.count }
-
-    mutating func insert(_ element: Element) {
-        elements.append(element)
-        var child = elements.count - 1
-        while child > 0, element.precedes(elements[(child - 1) / 2]) {
-            elements.swapAt(child, (child - 1) / 2)
-            child = (child - 1) / 2
-        }
-    }
-
-    /// Removes the entries from this one on.
-    mutating func removeAll(from entry: Int) {
-        guard elements.contains(where: { $0.entry >= entry }) else { return }
-        let others = elements.filter { $0.entry < entry }
-        elements = []
-        for element in others { insert(element) }
-    }
-
-    mutating func removeFirst() {
-        guard let last = elements.popLast(), !elements.isEmpty else { return }
-        elements[0] = last
-        var parent = 0
-        while true {
-            var least = parent
-            for child in (2 * parent + 1)...(2 * parent + 2) where child < elements.count {
-                if elements[child].precedes(elements[least]) { least = child }
-            }
-            guard least != parent else { return }
-            elements.swapAt(parent, least)
-            parent = least
         }
     }
 }

@@ -1,7 +1,6 @@
+import PhiBasics
 import PhiTestSupport
 import Testing
-
-@testable import PhiAccrual
 
 @Suite struct `A key table` {
     /// Keys that share one bucket at every table size, as a hostile sender could find them who knew the seed.
