@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// Why a row is no heartbeat.
 package enum DropReason: String, Hashable, Sendable, CaseIterable, Encodable {
     case failedCheck = "failed_check"

@@ -9,7 +9,7 @@ package enum SuspicionChange: Hashable, Sendable {
         /// It is 0 in the events of a quorum.
         private let life: UInt32
         /// The number of its heartbeats that were lost so far.
-        let missing: UInt32
+        package let missing: UInt32
 
         package init(incarnation: UInt32, life: UInt32?, missing: Int64) {
             self.incarnation = incarnation
@@ -79,7 +79,7 @@ package enum SuspicionChange: Hashable, Sendable {
     }
 
     /// Nil for other notices.
-    init?(_ notice: Notice) {
+    package init?(_ notice: Notice) {
         switch notice.code {
         case .paused: self = .closed
         case .heardAgain: self = .heardAgain

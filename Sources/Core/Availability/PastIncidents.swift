@@ -42,11 +42,3 @@ package struct PastIncidents: Sendable {
         return (incidents, page.startIndex > 0 ? page.first?.cursor : nil)
     }
 }
-
-extension EventMessage {
-    /// Nil unless it is the notice that an incident has ended.
-    package var closedIncident: Incident? {
-        guard case .notice(let notice) = self, notice.incident?.ended != nil else { return nil }
-        return notice.incident
-    }
-}

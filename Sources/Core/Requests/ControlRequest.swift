@@ -321,20 +321,6 @@ extension ControlFrame {
     }
 }
 
-extension NodeIdentity {
-    /// Parses `group/name`.
-    /// - Throws: `.unknownNode` for any other text.
-    package init(writtenAs text: String) throws(ControlError) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count == 2, let identity = try? NodeIdentity(group: parts[0], name: parts[1]) else {
-            throw ControlError(
-                .unknownNode,
-                "\"\(text.escapingControls)\" is not a node: write its group and name, such as edge/edge-1")
-        }
-        self = identity
-    }
-}
-
 extension ControlError {
     package init(unknown what: String, _ text: String, expected: [String]) {
         let choice = expected.isEmpty ? "none" : "one of \(expected.joined(separator: ", "))"

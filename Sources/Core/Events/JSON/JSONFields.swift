@@ -22,23 +22,27 @@ protocol JSONFields {
     mutating func constant(_ key: StaticString, _ text: String) throws(Failure)
 }
 
-/// A value that is not an object.
-protocol JSONScalar: Codable {
+/// A value that is written in one step, after its key.
+package protocol JSONWritable {
     func write(to line: inout JSONLine)
+}
+
+/// A value that is not an object.
+protocol JSONScalar: JSONWritable, Codable {
     init?(reading reader: inout JSONLineReader)
 }
 
-extension Bool: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension Int: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension Int64: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension UInt32: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension UInt64: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension Double: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension String: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
-extension Timestamp: JSONScalar { func write(to line: inout JSONLine) { line.add(description) } }
+extension Bool: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension Int: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension Int64: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension UInt32: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension UInt64: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension Double: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension String: JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+extension Timestamp: JSONScalar { package func write(to line: inout JSONLine) { line.add(description) } }
 
-extension JSONScalar where Self: RawRepresentable<String> {
-    func write(to line: inout JSONLine) { line.add(rawValue) }
+extension JSONWritable where Self: RawRepresentable<String> {
+    package func write(to line: inout JSONLine) { line.add(rawValue) }
 }
 
 /// Writes fields for publishing, where a general encoder would take longer than everything else together.

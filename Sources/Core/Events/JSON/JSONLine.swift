@@ -1,24 +1,24 @@
 /// A JSON object that is built key by key, many times faster than by a general encoder.
-struct JSONLine {
+package struct JSONLine {
     private var bytes: [UInt8] = []
 
-    init() {
+    package init() {
         bytes.reserveCapacity(1024)
         open()
     }
 
     /// - Returns: The complete object.
-    consuming func end() -> [UInt8] {
+    package consuming func end() -> [UInt8] {
         close()
         return bytes
     }
 
     /// Begins an object, which is the value of the last key.
-    mutating func open() { bytes.append(UInt8(ascii: "{")) }
-    mutating func close() { bytes.append(UInt8(ascii: "}")) }
+    package mutating func open() { bytes.append(UInt8(ascii: "{")) }
+    package mutating func close() { bytes.append(UInt8(ascii: "}")) }
 
     // Creating a string from each key would take as long as everything else.
-    mutating func begin(_ key: StaticString) { key.withUTF8Buffer { begin($0) } }
+    package mutating func begin(_ key: StaticString) { key.withUTF8Buffer { begin($0) } }
     /// A key that may need escapes, such as the name of a label.
     mutating func begin(_ key: String) {
         separate()
@@ -50,7 +50,7 @@ struct JSONLine {
     }
 
     /// An object with these values, in the order of their keys.
-    mutating func add<Value>(_ values: [String: Value], _ write: (Value, inout JSONLine) -> Void) {
+    package mutating func add<Value>(_ values: [String: Value], _ write: (Value, inout JSONLine) -> Void) {
         open()
         for (name, value) in values.sorted(by: { $0.key < $1.key }) {
             begin(name)
@@ -59,7 +59,7 @@ struct JSONLine {
         close()
     }
     /// An array of objects, whose fields `write` adds.
-    mutating func add<Object>(_ objects: [Object], _ write: (Object, inout JSONLine) -> Void) {
+    package mutating func add<Object>(_ objects: [Object], _ write: (Object, inout JSONLine) -> Void) {
         bytes.append(UInt8(ascii: "["))
         for (index, object) in objects.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }

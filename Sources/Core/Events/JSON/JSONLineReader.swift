@@ -128,7 +128,7 @@ struct JSONLineReader: JSONFields {
 extension UnsafeBufferPointer<UInt8> {
     /// The place of the quote that closes a text; nil if there is none.
     /// - Parameter start: The place after the quote that opens it.
-    func endOfJSONText(from start: Int) -> Int? {
+    package func endOfJSONText(from start: Int) -> Int? {
         var place = start
         while place < count, self[place] != UInt8(ascii: "\"") { place += self[place] == UInt8(ascii: "\\") ? 2 : 1 }
         return place < count ? place : nil

@@ -58,13 +58,13 @@ extension Explanation {
         }
     }
 
-    static func ownRule(ofJobs count: Int) -> String {
+    package static func ownRule(ofJobs count: Int) -> String {
         "\(counted(count, "job")) \(count == 1 ? "follows its" : "follow their") own rule, a due time and a grace time, "
             + "which a policy for a single job replaces."
     }
 
     /// A sentence without its subject.
-    static func advice(for recurrence: RegularRests.Recurrence) -> String {
+    package static func advice(for recurrence: RegularRests.Recurrence) -> String {
         let example = recurrence == .daily ? "0 9-17 * * *" : "0 6 * * 1-5"
         return
             "misses its runs at the same time of every \(recurrence == .daily ? "day" : "week"). If it rests then, give it "

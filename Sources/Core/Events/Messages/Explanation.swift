@@ -1,7 +1,7 @@
 import PhiAccrual
 
 /// Sentences that explain events to people.
-enum Explanation {
+package enum Explanation {
     static func of(_ transition: Transition) -> String {
         let sentences = ofJob(transition) ?? ofNode(transition)
         guard let carrier = transition.evidence.carrier else { return sentences }
@@ -53,7 +53,7 @@ enum Explanation {
         }
     }
 
-    static func of(failure: String) -> String { "Reported failure: \(failure)." }
+    package static func of(failure: String) -> String { "Reported failure: \(failure)." }
 
     private static func lastMessage(_ transition: Transition, _ silence: String) -> String {
         switch transition.from {
@@ -88,7 +88,7 @@ enum Explanation {
     }
 
     /// - Parameter reason: The name of a `HeartbeatOutcome`. A later version may have others.
-    static func discarded(_ count: Int, because reason: String) -> String {
+    package static func discarded(_ count: Int, because reason: String) -> String {
         let heartbeats = counted(count, "heartbeat")
         switch HeartbeatOutcome.allCases.first(where: { $0.name == reason }) {
         case .duplicate:
@@ -287,5 +287,5 @@ enum Explanation {
         sentences.compactMap(\.self).joined(separator: " ")
     }
 
-    static func formatted(_ nanoseconds: Int64) -> String { nanoseconds.seconds.formattedDuration }
+    package static func formatted(_ nanoseconds: Int64) -> String { nanoseconds.seconds.formattedDuration }
 }

@@ -37,7 +37,7 @@ package struct Receipts: Hashable, Sendable, JSONScalar {
         self.all = all
     }
 
-    func write(to line: inout JSONLine) {
+    package func write(to line: inout JSONLine) {
         line.add(all) { receipt, line in
             line.begin("name" as StaticString)
             line.add(receipt.name)

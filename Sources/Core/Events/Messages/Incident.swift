@@ -195,4 +195,12 @@ extension Incident.Pause: JSONObject {
 
 extension Incident.Kind: JSONScalar {}
 extension Incident.EndReason: JSONScalar {}
-extension [String]: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
+extension [String]: JSONWritable, JSONScalar { package func write(to line: inout JSONLine) { line.add(self) } }
+
+extension EventMessage {
+    /// Nil unless it is the notice that an incident has ended.
+    package var closedIncident: Incident? {
+        guard case .notice(let notice) = self, notice.incident?.ended != nil else { return nil }
+        return notice.incident
+    }
+}

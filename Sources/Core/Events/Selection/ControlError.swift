@@ -1,3 +1,5 @@
+import PhiAccrual
+
 /// Why a request failed: a code for programs, a sentence for people.
 public struct ControlError: Codable, Hashable, Sendable, Error, CustomStringConvertible {
     /// The kind of failure.
@@ -38,5 +40,19 @@ public struct ControlError: Codable, Hashable, Sendable, Error, CustomStringConv
         // A code of a later version becomes `refused`. The message still explains the error.
         code = Code(rawValue: try object.decode(String.self, forKey: .code)) ?? .refused
         message = try object.decode(String.self, forKey: .message)
+    }
+}
+
+extension NodeIdentity {
+    /// Parses `group/name`.
+    /// - Throws: `.unknownNode` for any other text.
+    package init(writtenAs text: String) throws(ControlError) {
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        guard parts.count == 2, let identity = try? NodeIdentity(group: parts[0], name: parts[1]) else {
+            throw ControlError(
+                .unknownNode,
+                "\"\(text.escapingControls)\" is not a node: write its group and name, such as edge/edge-1")
+        }
+        self = identity
     }
 }

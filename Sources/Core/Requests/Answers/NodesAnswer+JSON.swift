@@ -17,7 +17,7 @@ extension NodesAnswer {
 extension NodesAnswer.Node {
     fileprivate func write(_ fields: Set<String>?, to line: inout JSONLine) {
         func isWanted(_ key: StaticString) -> Bool { fields?.contains(key.description) ?? true }
-        func add(_ key: StaticString, ifPresent value: (some JSONScalar)?) {
+        func add(_ key: StaticString, ifPresent value: (some JSONWritable)?) {
             if isWanted(key) { line.add(key, ifPresent: value) }
         }
         func add(_ key: StaticString, pause: NodesAnswer.Pause?) {
@@ -87,7 +87,7 @@ extension NodesAnswer.Node.AtLevel {
 
 extension JSONLine {
     /// Adds a key with its value, or nothing.
-    fileprivate mutating func add(_ key: StaticString, ifPresent value: (some JSONScalar)?) {
+    fileprivate mutating func add(_ key: StaticString, ifPresent value: (some JSONWritable)?) {
         guard let value else { return }
         begin(key)
         value.write(to: &self)
