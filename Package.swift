@@ -59,7 +59,7 @@ let core: [Target] = [
     .module(.core, "PhiTuning", ["PhiAccrual", "PhiAlertTiming", "PhiEvents", "PhiRequests"], settings: .computing),
     .module(
         .core, "PhiIncidents",
-        ["PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", .heap, .ordered],
+        ["PhiAccrual", "PhiAlertTiming", "PhiBinaryCoding", "PhiCMath", "PhiEvents", "PhiRequests", .heap],
         settings: .computing),
     .module(
         .core, "PhiAvailability",

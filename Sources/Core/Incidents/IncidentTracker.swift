@@ -10,12 +10,6 @@ import PhiRequests
 /// It owns no clock. Apply a snapshot and then each event; call `advance` after each batch of inputs and at `nextDeadline`. Equal
 /// inputs give equal updates. An event takes time in proportion to its labels, and memory grows only with the nodes.
 package struct IncidentTracker: Sendable {
-    /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
-    private static let maxNodesWithoutRest = 256
-    private static let restPerNode = Duration.microseconds(50)
-    /// The rest is so many times as long if nodes have only come back. The repair of a zone would otherwise be described many times.
-    private static let restFactorOfRepairs = 8
-
     package private(set) var settings: IncidentSettings
     /// The level whose verdicts count; nil before the first snapshot, also of an earlier run.
     private var level: String?
@@ -28,8 +22,7 @@ package struct IncidentTracker: Sendable {
     private var book = IncidentBook()
     /// Subjects whose finding is due although none of their nodes has changed.
     private var subjectsToExamine: Set<Subject> = []
-    private var restsUntil = Instant(nanoseconds: .min)
-    private var repairsRestUntil = Instant(nanoseconds: .min)
+    private var rest = DescriptionRest()
     private var lastInput = Instant(nanoseconds: .min)
 
     /// - Parameter time: The wall clock at `now`.
@@ -123,8 +116,8 @@ package struct IncidentTracker: Sendable {
         let isUnchanged =
             subjectsToExamine.isEmpty && troubles.outages.table.changed.isEmpty && troubles.unstable.changed.isEmpty
             && troubles.shortages.changed.isEmpty
-        guard isUnchanged else { return restsUntil }
-        return troubles.outages.table.improved.isEmpty ? nil : repairsRestUntil
+        guard isUnchanged else { return rest.end }
+        return troubles.outages.table.improved.isEmpty ? nil : rest.endForRepairs
     }
 
     /// - Parameter time: The wall clock at `now`. It relates the times of events to instants.
@@ -134,7 +127,7 @@ package struct IncidentTracker: Sendable {
         troubles.fleet.alerts.lastMoment = moment
         if troubles.fleet.alertPauses.removeEnded(at: now) { followAlertPauses(at: now) }
         if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
-        let examinesNodes = hasSnapshot && now >= nextFindings ?? restsUntil
+        let examinesNodes = hasSnapshot && now >= nextFindings ?? rest.end
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
         while let subject = blindSpots.popChanged(at: now) {
             if let finding = blindSpots.finding(about: subject, in: troubles.fleet, at: moment) {
@@ -148,10 +141,7 @@ package struct IncidentTracker: Sendable {
         guard examinesNodes else { return update }
         update.departures = exchange(&troubles.outages.table.departures, with: [:])
             .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
-        if described > Self.maxNodesWithoutRest {
-            restsUntil = now + Self.restPerNode * described
-            repairsRestUntil = now + Self.restPerNode * described * Self.restFactorOfRepairs
-        }
+        rest.begin(afterDescribing: described, at: now)
         return update
     }
 

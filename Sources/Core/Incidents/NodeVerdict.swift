@@ -122,5 +122,7 @@ extension Timestamp {
 
 extension Duration {
     /// A time from an event, which may be anything. Sums of such times do not overflow.
-    package init(bounding seconds: Double?) { self = .nanoseconds(Int64(saturating: min(max(0, seconds ?? 0), 1e9) * 1e9)) }
+    package init(bounding seconds: Double?) {
+        self = .nanoseconds(Int64(saturating: min(max(0, seconds ?? 0), 1e9) * 1e9))
+    }
 }

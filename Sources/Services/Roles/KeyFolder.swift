@@ -63,7 +63,8 @@ package struct KeyFolder {
             }
             throw InvalidSecurity(
                 "cannot use \(state) as state directory: cannot create \(folder): \(reason); "
-                    + "name a writable directory with --state DIR, or change its owner with chown; --state none works only without --listen")
+                    + "name a writable directory with --state DIR, or change its owner with chown; --state none works only without --listen"
+            )
         }
         mkdir(ownRoles, 0o700)
     }
@@ -106,7 +107,8 @@ package struct KeyFolder {
     /// What the detector has left at its last start.
     package func read() throws -> (address: DetectorAddress, key: CurvePublicKey, roles: String) {
         guard let text = readText(of: listenFile, size: 8192) else {
-            let advice = "start the detector with --listen, and run this command as its user, with sudo, or with its --state"
+            let advice =
+                "start the detector with --listen, and run this command as its user, with sudo, or with its --state"
             throw InvalidSecurity(
                 errno == ENOENT
                     ? "no detector has listened with \(state): \(advice)"

@@ -12,18 +12,6 @@ import PhiRequests
 /// - `ClusterSharing` gives the detector commands and pings in etcd's order.
 /// - `SenderRole` says who sends the alerts, and `ClusterClock` what time it is.
 struct ClusterPart: Sendable {
-    enum Input: Sendable {
-        case detector(ClusterLink.Report)
-        case condition(ClusterLink.Condition)
-        /// From the monotonic clock to the machine's time of day, in nanoseconds.
-        case machineOffset(Int64)
-        /// Why the role files cannot be shared; nil if they can.
-        case accessProblem(String?)
-        case etcd(EtcdNews)
-        /// Another detector has said that it works with etcd.
-        case peerWorks
-    }
-
     private(set) var member: ClusterMember
     private(set) var clock: ClusterClock
     private(set) var memory: ClusterMemory

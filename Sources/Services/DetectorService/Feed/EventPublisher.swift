@@ -28,14 +28,6 @@ struct EventPublisher: ~Copyable {
     /// Time for storing learned state when the service stops.
     private static let timeToClose: Duration = .seconds(3)
 
-    /// What is to be persisted and then published.
-    private struct Batch {
-        var events: [StoredEvent] = []
-        var packedEvents: [PackedEvent] = []
-        var changes: [StoreChange] = []
-        /// Logged once they are published, because a line takes longer than an event.
-        var unlogged: [EventMessage] = []
-    }
     private var sockets: EventSockets
     private let levels: [Level]
     private let endpoints: ServiceEndpoints
@@ -55,7 +47,7 @@ struct EventPublisher: ~Copyable {
     private var counter: FeedCounter
     private var lateness = FeedLateness()
     private var bursts = EventBursts()
-    private var batch = Batch()
+    private var batch = FeedCommit()
     /// What was last published about the loss of the state store; nil while that works.
     private var storeLoss: (reason: StoreError, since: Instant)?
     private var folded = FoldedNotices()
