@@ -8,7 +8,8 @@ struct `A token in the path of a URL` {
         String((0..<length).compactMap { _ in "GHIJKLMNOPQRSTUVWXYZ".randomElement(using: &random) })
     }
 
-    @Test(arguments: 0..<200 as Range<UInt64>) func `is hidden in each text, and in each new name`(seed: UInt64) throws {
+    @Test(arguments: 0..<200 as Range<UInt64>) func `is hidden in each text, and in each new name`(seed: UInt64) throws
+    {
         var random = SplitMix64(seed: seed)
         let lengths = (0..<Int.random(in: 1...4, using: &random)).map { _ in
             [3, 15, 16, 17, 40].randomElement(using: &random) ?? 0
