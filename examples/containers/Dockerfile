@@ -28,6 +28,8 @@ USER 10001:10001
 WORKDIR /var/lib/phi
 # It binds every port to loopback. compose.yaml and kubernetes.yaml open them.
 ENV PHI_CONFIG=/etc/phi/phi.yaml
+# The state goes to the volume, unless the configuration names another directory.
+ENV STATE_DIRECTORY=/var/lib/phi
 # The detector leaves its HTTP address here for the health check. It is writable even under a read-only root.
 ENV RUNTIME_DIRECTORY=/dev/shm
 VOLUME /var/lib/phi

@@ -89,7 +89,8 @@ class EveryKind:
         gossip = ["--cluster=c", "--group=gossip"]
         self.agent = HostedDetector(run, self.network, *gossip, "--node=0", "--hold=off", f"--bind=tcp://{home.address}:7713", command="gossip")
         self.senders["gossip"] = hosts[7].start(
-            run.phi, "gossip", "--insecure", *gossip, "--node=1", f"--bind=tcp://{hosts[7].address}:7713", f"--join=tcp://{home.address}:7713")
+            run.phi, "gossip", "--insecure", "--state=none", *gossip, "--node=1", f"--bind=tcp://{hosts[7].address}:7713",
+            f"--join=tcp://{home.address}:7713")
         self.observers = [self.detector, self.agent]
         self.await_trust()
 

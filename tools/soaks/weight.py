@@ -17,7 +17,7 @@ from typing import ClassVar, NamedTuple
 import zmq
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from harness import Detector, until
+from harness import Detector, unless_given, until
 from live import ROOT, Run, call, require
 from secured import ask, heartbeat
 from served import HTTPDetector
@@ -66,7 +66,8 @@ class CountedDetector(Detector):
         call("cc", "-O2", "-shared", "-fPIC", "-o", run.folder / "counter.so", ROOT / "tools/lib/heap_counter.c")
         tracer = [require("/usr/bin/strace", "strace"), "--daemonize", "--follow-forks", "-qq", "--output", self.calls] if is_traced else []
         variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", f"PHI_LIMITS={{new_nodes: off, events: {kept_events}}}"]
-        super().__init__(run, *options, name="counted", launcher=[*tracer, "env", *variables, run.phi])
+        state = unless_given("--state=none", options)
+        super().__init__(run, *state, *options, name="counted", launcher=[*tracer, "env", *variables, run.phi])
         self.sender = Sender(run, self.at["heartbeats"])
         self.control: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
         self.control.linger, self.control.rcvtimeo = 0, 120_000

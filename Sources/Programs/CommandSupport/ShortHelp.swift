@@ -8,7 +8,7 @@ package struct ShortHelp {
     private static let common = "<nodes> --group --node --label --control --json"
     /// By command, its further everyday options and arguments.
     package static let everyday = [
-        "backup": "<file>",
+        "backup": "<file> --include-key",
         "beat": "<program> --to --every --once --schedule --lines",
         "compare": "<traces> --policy --html --pattern --time-column --node-column",
         "detect": "--config --notify --probe --level --listen --http --check-config",

@@ -80,7 +80,8 @@ def test_another_event_loop_is_told_what_to_do(detector):
         anext(detector.feed()).send(None)
 
 
-def test_a_new_log_is_a_gap_after_which_the_state_follows(detector):
+def test_a_new_log_is_a_gap_after_which_the_state_follows(bed):
+    detector = bed.detector("--state=none")
     feed = detector.feed(start="snapshot")
     appear(detector, "a")
     before = read(feed, node="a")[-1]

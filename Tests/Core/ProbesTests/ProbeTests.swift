@@ -58,7 +58,7 @@ struct `A URL` {
             Issue.record("no HTTP: \(page)")
             return
         }
-        #expect(check.isSecure && check.port == 443 && check.path == "/x?y=1" && !check.verifies)
+        #expect(check.isSecure && check.port == 443 && check.path == "/x?y=1" && check.verifies)
         #expect(try target("tcp://[::1]:6379").probe.check == .tcp(TCPCheck(port: 6379)))
         #expect(try target("tcp://[::1]:6379").host == "::1")
         #expect(try target("HTTPS://h") == target("https://h"))

@@ -209,7 +209,7 @@ def test_a_cluster_and_each_kind_of_late_subscriber_blame_a_relay_until_it_is_he
                "detector": [feeds[0], controls[0]], "quorum": ["--quorum=2", *feeds, *controls]}
     for source, words in options.items():
         (run.folder / f"{source}.yaml").write_text(f"incidents: {{after: 6s}}\nnotify: [{{exec: 'cat >> {source}'}}]")
-        run.start(run.phi, "watch", f"--notify={source}.yaml", *words)
+        run.start(run.phi, "watch", f"--notify={source}.yaml", f"--state={source}-state", *words)
     files = ["alerts", *options]
     for file in files:
         await_message(run, "opened", "The relay or prober at 127.0.0.1 is silent: 3 nodes", file)

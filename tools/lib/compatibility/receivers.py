@@ -14,12 +14,21 @@ ROUTING_KEY = "0123456789abcdef0123456789abcdef"
 Request = dict[str, Any]
 
 
+def is_opening(receiver: str, body: Any) -> bool:
+    return receiver == "webhook" and body["type"] == "incident.opened"
+
+
 class Receivers:
     """One web server for all kinds. The first part of a path names the kind."""
 
     def __init__(self, stage: Stage, earlier: list[Request] | None = None) -> None:
-        """`earlier` has the requests that the receivers got from another run."""
+        """`earlier` has the requests that the receivers got from another run.
+
+        That run had another port, and a receiver with a new address gets the open alerts once more. So the webhook leaves out the first
+        repeat of each opening.
+        """
         requests = list(earlier or [])
+        repeats = {event["data"]["id"] for request in requests if is_opening(request["receiver"], event := request["body"])}
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self) -> None:
@@ -27,7 +36,10 @@ class Receivers:
                 headers = {name.lower(): value for name, value in self.headers.items() if name.lower() != "host"}
                 body = json.loads(text) if headers.get("content-type") == "application/json" else text
                 receiver = self.path.split("/")[1]
-                requests.append({"receiver": receiver, "path": self.path, "headers": headers, "body": body, "at": time.time()})
+                if is_opening(receiver, body) and body["data"]["id"] in repeats:
+                    repeats.remove(body["data"]["id"])
+                else:
+                    requests.append({"receiver": receiver, "path": self.path, "headers": headers, "body": body, "at": time.time()})
                 self.send_response(200)
                 self.send_header("Content-Length", "0")
                 self.end_headers()

@@ -39,12 +39,12 @@ def test_a_node_that_dies_during_a_restart_alerts(run, kind):
                         endpoints={"heartbeats": f"tcp://127.0.0.1:{port}"} if kind == "port" else {},
                         variables={"STATE_DIRECTORY": str(run.folder / "unit")} if kind == "unit" else {})
     node = start_node(run, detector, "web-1")
-    detector.phi("tune", "--group=web", "timeout=1500ms")
+    run.output("tune", "--group=web", "timeout=1500ms", "--control", detector.at["control"])
     assert detector.program.stop() == 0
     node.kill()
     detector.start()
     until("the alert", lambda: "web/web-1" in alerts(run), detector.program)
-    assert "timeout=1.5s" in detector.phi("tune", "--group=web").replace("1500ms", "1.5s")
+    assert "timeout=1.5s" in run.output("tune", "--group=web", "--control", detector.at["control"]).replace("1500ms", "1.5s")
     assert Path(detector.at["state"], "phi.sqlite").exists()
     expected = {"port": [f"detector-{port}"], "agent": [f"agent-{port}"], "unit": [], "file": [Path(detector.at["state"]).name]}
     assert homes(run) == expected[kind]

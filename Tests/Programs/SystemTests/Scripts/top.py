@@ -76,7 +76,7 @@ def keys(run):
     detector.kill()
     terminal.type(sees="Not up to date")
     detector.start()
-    terminal.type(sees="^2 nodes trusted, 0 suspected")
+    terminal.type(sees="The detector started")
     terminal.type("q", sees="ready:$")
     terminal.type("echo status $?", "Enter", sees="status 0")
     terminal.expect_restored()

@@ -32,7 +32,8 @@ extension SystemTests {
                     })
                 let bad = try bed.phi("detect", "--check-config", "--state", "file/folder")
                 #expect(try await bad.exit() == 2)
-                #expect(bad.errors == ["phi: state: cannot write file/folder: Not a directory"])
+                #expect(bad.errors.count == 1)
+                #expect(bad.errors.first?.hasPrefix("phi: state: cannot write file/folder: Not a directory; ") == true)
             }
         }
 
