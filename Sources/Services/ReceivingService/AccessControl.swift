@@ -98,7 +98,7 @@ package final class AccessControl: Sendable {
     /// Whether loopback is no credential. The key that `listen` makes does not count: it admits no one before the first invitation.
     package var checksLocalUsers: Bool {
         guard !settings.isInsecure else { return false }
-        if key != nil, !settings.isKeyOnlyForListen { return true }
+        if key != nil && !settings.isKeyOnlyForListen || settings.hasFormerKeys { return true }
         // A role file that cannot be read may list keys.
         return current.withLock { $0.rules.hasCredentials || !$0.problems.isEmpty }
     }

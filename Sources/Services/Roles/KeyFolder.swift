@@ -28,7 +28,10 @@ package struct KeyFolder {
         settings.state = state
         try AccessArchive.adoptRestored(in: self)
         guard let address = stated.listen else {
-            if hasListened { try? update(closedFile, to: "") }
+            guard hasListened else { return settings }
+            try? update(closedFile, to: "")
+            // Files that cannot be read may list keys.
+            settings.hasFormerKeys = (try? hasCredentials) ?? true
             return settings
         }
         try makeFolders()

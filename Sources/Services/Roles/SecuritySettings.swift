@@ -27,11 +27,15 @@ package struct SecuritySettings: Hashable, Sendable {
     package internal(set) var rolesOfState: String?
     /// The file with the key that the invitations expect at `listen`, if that is not `key`.
     package internal(set) var listenKey: String?
+    /// Whether an earlier start with `listen` has given out keys, and this start has no `listen`.
+    package internal(set) var hasFormerKeys = false
 
     package init() {}
 
     /// Whether the service can get keys, and then has ZeroMQ endpoints at which only the user of a peer decides.
-    package var mayCheckLocalUsers: Bool { roles != nil && !isInsecure && (key == nil || isKeyOnlyForListen) }
+    package var mayCheckLocalUsers: Bool {
+        (roles != nil || hasFormerKeys) && !isInsecure && (key == nil || isKeyOnlyForListen)
+    }
 
     /// The whole path of the key that invited machines expect, or else of the service's key.
     package var fileOfMainKey: String? { (listenKey ?? key).map(KeyFolder.absolute) }

@@ -214,6 +214,18 @@ def test_a_closed_socket_does_not_pass_for_one_of_root(own_network, run):
     assert [node["node"] for node in json.loads(detector.phi("status", "--all", "--json"))["nodes"]] == ["dump"]
 
 
+@pytest.mark.parametrize("has_invited", [False, True])
+def test_a_start_without_listen_opens_nothing(own_network, run, has_invited):
+    detector = SharedMachine(run)
+    if has_invited:
+        detector.invite("web")
+    detector.program.stop()
+    detector.line.remove("--listen=127.0.0.2")
+    detector.start()
+    assert set(detector.access(OTHER).values()) == {not has_invited}
+    assert all(detector.access(MEMBER).values())
+
+
 def test_insecure_checks_no_user(own_network, run):
     detector = SharedMachine(run, "127.0.0.1", "--insecure")
     detector.invite("web")
