@@ -37,16 +37,14 @@ package enum StateHome: Hashable, Sendable {
         }
     }
 
-    /// The directory of a detector, which its first fixed address names.
+    /// The directory of a detector, which a fixed address names.
     /// - Parameter gossip: Where it listens to other agents, if it is a gossip agent.
     /// - Returns: Nil if all its ports are `*`. Nothing then tells its next start from another detector.
     package func folder(of detector: ServiceConfiguration, gossip: Endpoint? = nil) -> String? {
         if case .ofUnit(let path) = self { return path }
-        var endpoints = gossip.map { [$0] } ?? []
-        endpoints += detector.heartbeats + (detector.security.listen?.endpoints ?? [])
-        endpoints += detector.control + detector.events
+        let kinds = [gossip.map { [$0] }, detector.heartbeats, detector.security.listen?.endpoints, detector.control, detector.events]
         let prefix = gossip == nil ? Self.detectorPrefix : "agent-"
-        return endpoints.lazy.compactMap(\.lastingName).first.map { folder(named: prefix + $0) }
+        return kinds.lazy.compactMap { $0?.lastingName }.first.map { folder(named: prefix + $0) }
     }
 
     /// The directory of a watcher that sends alerts.
@@ -92,6 +90,14 @@ package enum NoDefaultState: Error, Hashable, CustomStringConvertible {
             "several detectors have a state directory here: name one with --state, such as "
                 + folders.map(\.escapingControls).joined(separator: " or ")
         }
+    }
+}
+
+extension [Endpoint] {
+    /// It does not depend on their order, and a port goes before a file. So a socket file that is added leaves the state where it is.
+    fileprivate var lastingName: String? {
+        let ports = filter { $0.host != nil }.sorted { $0.port ?? 0 < $1.port ?? 0 }
+        return ports.lazy.compactMap(\.lastingName).first ?? compactMap(\.lastingName).min()
     }
 }
 

@@ -18,6 +18,15 @@ struct `The default state directory` {
         #expect(throws: NoDefaultState.noHome) { try StateHome(environment: ["HOME": "nowhere"]) }
     }
 
+    @Test func `stays when the endpoints get another order, or a socket file is added`() {
+        var detector = ServiceConfiguration()
+        detector.heartbeats = ["ipc:///run/a", "tcp://127.0.0.1:7720", "tcp://[::1]:10000", "ipc:///run/b"]
+        for _ in detector.heartbeats {
+            detector.heartbeats.append(detector.heartbeats.removeFirst())
+            #expect(Self.home.folder(of: detector) == "/home/state/phi/detector-7720")
+        }
+    }
+
     @Test func `is named after the first fixed address, and a detector without one has none`() {
         var detector = ServiceConfiguration()
         #expect(Self.home.folder(of: detector) == "/home/state/phi/detector-7710")
