@@ -103,6 +103,8 @@ extension NodeTroubles {
 
     /// Call it when a fact about the node has changed.
     mutating func setTimer(of slot: Slot, at now: Instant) {
+        // What a timer that is due was set for has not been done yet.
+        guard timers[slot] ?? .never > now else { return }
         guard let clock = fleet[clock: slot], clock.openedAt == nil else { return awaitNextChange(of: slot, at: now) }
         let due = clock.endOfWaits(fleet.rules(for: slot).withoutStalls).until
         timers[slot] = earliest(max(now, due), nextChange(of: slot, after: now))
