@@ -47,7 +47,9 @@ extension Inspector {
         }
         let start = clocks[slot].restart?.countsFrom ?? nodes[slot].arrivedAt
         let ignored = Duration.nanoseconds(clocks.ignored.time(since: start.nanoseconds))
-        let limit = max(timeout, clocks[slot][level].notBefore ?? .zero)
+        // A restart carries over what was left of the timeout. The end of a pause renews it, but is no sign of life.
+        let left = timeout + min(.zero, clocks[slot].allowanceStart)
+        let limit = max(left, clocks[slot][level].notBefore ?? .zero)
         return .init(timeout: timeout, deadline: start + ignored + limit)
     }
 
