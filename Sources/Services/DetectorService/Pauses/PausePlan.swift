@@ -181,7 +181,7 @@ struct PausePlan {
             presumed[stored.key] = origin.target
             return
         }
-        remove(of: .node(stored.node), where: \.isAbsence)
+        remove(of: .node(stored.node)) { $0.isAbsence && !$0.isOwn }
         add(
             PauseEntry(
                 id: nextID(at: now), kind: .request, target: .node(stored.node), until: until, reason: stored.reason,
