@@ -152,8 +152,10 @@ public struct QuorumEvent: Sendable {
 
     /// That of the message, with the field `votes`.
     package var json: [UInt8] {
-        Array(message.json.dropLast()) + ",\"votes\":".utf8 + ((try? WireJSON.encode(votes)) ?? Array("null".utf8))
-            + "}".utf8
+        var line = message.jsonLine
+        line.begin("votes")
+        line.add(encoded: (try? WireJSON.encode(votes)) ?? Array("null".utf8))
+        return line.end()
     }
 }
 

@@ -52,10 +52,13 @@ struct JSONFieldWriter: JSONFields {
     private var line = JSONLine()
 
     /// The bytes of an object. They equal those of `WireJSON.encode`.
-    static func json(_ object: some JSONObject) -> [UInt8] {
+    static func json(_ object: some JSONObject) -> [UInt8] { line(of: object).end() }
+
+    /// The object, to which further fields can be added.
+    static func line(of object: some JSONObject) -> JSONLine {
         var (object, writer) = (object, JSONFieldWriter())
         object.visit(&writer)
-        return writer.line.end()
+        return writer.line
     }
 
     mutating func field<Value: JSONScalar>(_ key: StaticString, _ value: inout Value) {

@@ -79,6 +79,26 @@ package struct JSONLine {
         bytes.append(UInt8(ascii: "]"))
     }
 
+    /// A value that is JSON already.
+    package mutating func add(encoded json: [UInt8]) { bytes += json }
+
+    /// An array of values that are JSON already.
+    package mutating func add(encoded values: some Sequence<[UInt8]>) {
+        bytes.append(UInt8(ascii: "["))
+        for (index, json) in values.enumerated() {
+            if index > 0 { bytes.append(UInt8(ascii: ",")) }
+            bytes += json
+        }
+        bytes.append(UInt8(ascii: "]"))
+    }
+
+    /// Adds a key with its value, or nothing.
+    package mutating func add(_ key: StaticString, ifPresent value: (some JSONWritable)?) {
+        guard let value else { return }
+        begin(key)
+        value.write(to: &self)
+    }
+
     mutating func addNull() { addPlain("null") }
     mutating func add(_ value: some FixedWidthInteger) { addPlain(value.description) }
     mutating func add(_ value: Bool) { addPlain(value ? "true" : "false") }

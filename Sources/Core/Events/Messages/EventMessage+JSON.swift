@@ -140,10 +140,13 @@ extension NoticeMessage.Kind: JSONScalar {}
 
 extension EventMessage: Codable {
     /// The bytes that subscribers receive: the same as `WireJSON.encode`, produced many times faster.
-    package var json: [UInt8] {
+    package var json: [UInt8] { jsonLine.end() }
+
+    /// The same, for a caller that adds further fields.
+    package var jsonLine: JSONLine {
         switch self {
-        case .transition(let message): JSONFieldWriter.json(message)
-        case .notice(let message): JSONFieldWriter.json(message)
+        case .transition(let message): JSONFieldWriter.line(of: message)
+        case .notice(let message): JSONFieldWriter.line(of: message)
         }
     }
 

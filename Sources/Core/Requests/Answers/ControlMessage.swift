@@ -13,11 +13,22 @@ package struct ControlReply<Answer: Codable & Sendable>: Codable, Sendable {
 
 extension ControlReply {
     /// The same bytes as `WireJSON.encode` of a reply whose answer is encoded already.
-    package static func json(id: Int64, _ reply: Result<[UInt8], ControlError>) throws -> [UInt8] {
-        switch reply {
-        case .success(let answer): Array("{\"id\":\(id),\"ok\":".utf8) + answer + [UInt8(ascii: "}")]
-        case .failure(let error): try WireJSON.encode(ControlReply(id: id, error: error))
+    /// - Parameter ignored: The fields of the request that had no effect.
+    package static func json(id: Int64, _ reply: Result<[UInt8], ControlError>, ignored: [String] = []) throws
+        -> [UInt8]
+    {
+        var line = JSONLine()
+        if case .failure(let error) = reply {
+            line.begin("error")
+            line.add(encoded: try WireJSON.encode(error))
         }
+        line.add("id", ifPresent: id)
+        if case .success(let answer) = reply {
+            line.begin("ok")
+            line.add(encoded: answer)
+        }
+        line.add("ignored", ifPresent: ignored.isEmpty ? nil : ignored)
+        return line.end()
     }
 }
 

@@ -40,6 +40,23 @@ package struct MembersPage: Sendable {
 
         package init() {}
 
+        /// The whole answer.
+        /// - Parameter events: The JSON of each.
+        package func json(withEvents events: some Sequence<[UInt8]>) -> [UInt8] {
+            var line = JSONLine()
+            line.add("cursor", ifPresent: cursor)
+            line.add("epoch", ifPresent: epoch)
+            line.add("listening_seconds", ifPresent: listeningSeconds)
+            line.add("more", ifPresent: more)
+            line.add("reset", ifPresent: isReset)
+            line.add("scope", ifPresent: scope)
+            line.add("stale", ifPresent: stale)
+            line.add("through", ifPresent: through)
+            line.begin("events")
+            line.add(encoded: events)
+            return line.end()
+        }
+
         private enum CodingKeys: String, CodingKey {
             case epoch, through, cursor, more, scope, stale
             case isReset = "reset"

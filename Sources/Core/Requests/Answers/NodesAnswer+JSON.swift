@@ -84,12 +84,3 @@ extension NodesAnswer.Node.AtLevel {
         line.add("verdict", ifPresent: verdict)
     }
 }
-
-extension JSONLine {
-    /// Adds a key with its value, or nothing.
-    fileprivate mutating func add(_ key: StaticString, ifPresent value: (some JSONWritable)?) {
-        guard let value else { return }
-        begin(key)
-        value.write(to: &self)
-    }
-}

@@ -52,10 +52,10 @@ struct ExplainCommand: ParsableCommand {
     /// The keys are those of `phi replay --suggest`.
     private func addAdvice(for node: NodeIdentity, to object: [UInt8]) throws -> [UInt8] {
         let advice = advice(for: node)
-        var json = Array(object.dropLast())
-        json += try #","suggestion_notes":"#.utf8 + WireJSON.encode(advice.notes)
-        json += try #","suggestions":"#.utf8 + WireJSON.encode(advice.suggestions)
-        return json + "}".utf8
+        var fields = try WireJSON.decode([String: JSONValue].self, from: object)
+        fields["suggestion_notes"] = try WireJSON.decode(JSONValue.self, from: WireJSON.encode(advice.notes))
+        fields["suggestions"] = try WireJSON.decode(JSONValue.self, from: WireJSON.encode(advice.suggestions))
+        return try WireJSON.encode(fields)
     }
 
     /// It is empty if the detector is too old, or is still reading its history.

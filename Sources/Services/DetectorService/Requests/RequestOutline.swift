@@ -26,9 +26,7 @@ struct RequestOutline: Sendable {
 
     /// The JSON of the reply: the id, the answer or the error, and `ignored` if any field was.
     func reply(_ result: Result<[UInt8], ControlError>) throws -> [UInt8] {
-        let json = try ControlReply<StatusAnswer>.json(id: id, result)
-        guard !ignored.isEmpty else { return json }
-        return try Array(json.dropLast()) + Array(#","ignored":"#.utf8) + WireJSON.encode(ignored) + [UInt8(ascii: "}")]
+        try ControlReply<StatusAnswer>.json(id: id, result, ignored: ignored)
     }
 }
 
