@@ -179,7 +179,7 @@ let services: [Target] = [
             "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlatform",
             "PhiPlatformFoundation", "PhiReceivingService", "PhiRecordings", "PhiRequests", "PhiRoles", "PhiStateStore",
             "PhiTuning", "PhiZeroMQ", .deque, .heap, .logging, .ordered, .serviceLifecycle,
-        ]),
+        ], settings: .computing),
     .module(
         .services, "PhiDetectorHTTP",
         [
@@ -339,7 +339,7 @@ let tests: [Target] = [
         .services, "DetectorClusterTests",
         [
             "PhiAccrual", "PhiAvailability", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents",
-            "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport",
+            "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport", "WholeServiceTests",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
@@ -354,9 +354,11 @@ let tests: [Target] = [
             "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiArrivalFiles", "PhiArrivalReport",
             "PhiAvailability", "PhiBinaryCoding", "PhiClient", "PhiClientLifecycle", "PhiConfiguration",
             "PhiDetectorService", "PhiEvaluation", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiIncidents",
-            "PhiNetworkProfiles", "PhiPlatform", "PhiProbes", "PhiReceivingService", "PhiRecordings", "PhiRequests",
-            "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ", .logging,
-            .serviceLifecycle,
+            "PhiNetworkProfiles", "PhiNotifications", "PhiPlatform", "PhiProbes", "PhiReceivingService",
+            "PhiRecordings", "PhiRequests",
+            "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTuning", "PhiZeroMQ",
+            "WholeServiceTests",
+            .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
@@ -364,6 +366,15 @@ let tests: [Target] = [
             "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiReceivingService",
             "PhiTestSupport", "PhiZeroMQ", .logging,
         ]),
+    // Other tests import it for its `SimulatedService`.
+    .tests(
+        .services, "WholeServiceTests",
+        [
+            "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiDetectorService", "PhiDurableFiles", "PhiEventLoop",
+            "PhiEvents",
+            "PhiIncidents", "PhiNotifications", "PhiReceivingService", "PhiRequests", "PhiStateStore", "PhiTestSupport",
+            "PhiZeroMQ", .logging,
+        ], settings: .computing),
     .tests(.services, "RolesTests", ["PhiAccrual", "PhiEvents", "PhiInvitations", "PhiRoles", "PhiZeroMQ"]),
     .tests(
         .services, "StateStoreTests",

@@ -73,7 +73,8 @@ struct AlertDuty: Sendable {
     func isOwn(_ incident: Incident) -> Bool {
         incident.isAboutOneDetector || own.contains(incident.id) || pagedAlone.contains(incident.id)
     }
-    func covers(_ incident: Incident) -> Bool { isCovered && incident.canBeCovered }
+    /// Whether sound detectors of the cluster make up for it.
+    func covers(_ incident: Incident) -> Bool { isCovered && incident.healthRule.map { $0.reach != .cluster } == true }
     func knownID(of id: String) -> String { aliases[id] ?? id }
 
     mutating func change(to role: SendingRole) {

@@ -63,8 +63,8 @@ package struct FeedMirror: Sendable {
         let blindness = blindness
         guard blindness == nil || now >= connectsBy else { return [] }
         let advice = "each detector must hear all nodes, so shards cannot vote"
-        let tie = blindness == nil ? Blindness.sentence(undecidedOn: Array(undecided.keys), advice: advice) : nil
-        return [.blindness(.source(source), blindness), .blindness(.undecided, tie)]
+        let tie = blindness == nil ? HealthIssue.sentence(undecidedOn: Array(undecided.keys), advice: advice) : nil
+        return [.health(.source, about: source, blindness), .health(.undecided, tie)]
     }
 
     package mutating func receive(_ message: EventMessage) -> [Input] {

@@ -41,8 +41,7 @@ extension Incident {
 
     /// In the words of Alertmanager and PagerDuty.
     var severity: String {
-        kind == .unstable || isAboutExpiry || isAboutUnknownRuns || isAboutRedundancy || isAboutDNS
-            ? "warning" : "critical"
+        kind == .unstable || healthRule?.isWarning == true ? "warning" : "critical"
     }
 }
 

@@ -91,13 +91,8 @@ package final class Notifier: Sendable {
         return state.withLock { $0.reconciler }.addingReceipts(to: incidents, ofSender: ofSender)
     }
 
-    /// As `Reconciler.synchronize`.
-    func synchronize(open: [Incident], closed: [Incident]) {
-        change { $0.synchronize(open: open, closed: closed, at: MonotonicClock.now, time: present) }
-    }
-
-    func update(_ update: IncidentUpdate) {
-        if !update.states.isEmpty { change { $0.update(update, at: MonotonicClock.now, time: present) } }
+    func follow(_ effects: Alerting.Effects) {
+        if effects.concernsReceivers { change { $0.follow(effects, at: MonotonicClock.now, time: present) } }
     }
 
     /// Receivers get nothing before the first call.

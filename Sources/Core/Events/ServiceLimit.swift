@@ -9,9 +9,6 @@ package enum ServiceLimit: String, CaseIterable, Hashable, Sendable {
     case replies = "limits.replies"
     case memory = "limits.memory"
 
-    /// Whether new nodes may be unwatched because of it.
-    package var refusesNodes: Bool { self == .nodes || self == .newNodes || self == .connections }
-
     /// What the detector did because the limit is reached, so many times.
     package func action(_ count: Int64) -> String {
         switch self {
@@ -23,7 +20,7 @@ package enum ServiceLimit: String, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// The sentence of the alert about a limit that `refusesNodes`.
+    /// The sentence of the alert about a limit that leaves nodes unwatched.
     package func summary(unwatched nodes: String) -> String {
         let remedy =
             self == .connections

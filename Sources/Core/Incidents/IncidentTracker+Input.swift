@@ -31,8 +31,8 @@ extension IncidentTracker {
         case silentCarriers([Carrier])
         /// The groups whose suspicions the cluster holds; nil stands for all groups.
         case holdsOfCluster([String?])
-        /// Why the observer cannot judge, as a sentence; nil if it can again.
-        case blindness(Blindness, String?)
+        /// An issue of the observer whose kind has an incident, with its summary; nil once it is over.
+        case health(HealthIssue.Kind, about: String? = nil, String?)
         /// All nodes whose refusal has an incident. They get no incidents of their own meanwhile.
         case refusedNodes(Set<NodeIdentity>)
         case settings(IncidentSettings)

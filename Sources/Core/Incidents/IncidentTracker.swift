@@ -64,8 +64,14 @@ package struct IncidentTracker: Sendable {
     /// The dead nodes of replaceable groups that have a successor.
     package var replacedNodes: Set<NodeIdentity> { troubles.replacements.replaced.filter(settings.isReplaceable) }
 
-    /// A sentence for each group that looks replaceable, and does not say what it is.
-    package var advice: [String] {
+    /// The advice about groups that look replaceable, and about nodes that no one watches although they may still run.
+    package func issues(at time: Timestamp) -> [HealthIssue] {
+        var issues = adviceOnReplacements.map { HealthIssue(.replaceableGroup, $0) }
+        issues.add(.stoppedProber, troubles.fleet.warningOfStoppedProbers(at: time))
+        return issues
+    }
+
+    private var adviceOnReplacements: [String] {
         let down = troubles.replacements.replaced.filter {
             settings.members[$0.group] == nil && troubles.fleet.slots[$0].map(troubles.outages.contains) == true
         }
@@ -74,11 +80,6 @@ package struct IncidentTracker: Sendable {
         ).map {
             "new nodes have followed the dead nodes of group \($0): if those are pods or workers, set 'members: replaceable' for it"
         }
-    }
-
-    /// A sentence about the nodes that no one watches although they may still run; nil without any.
-    package func warningOfUnwatchedNodes(at time: Timestamp) -> String? {
-        troubles.fleet.warningOfStoppedProbers(at: time)
     }
 
     /// It takes time in proportion to `sizeOfForecast`.
@@ -197,7 +198,7 @@ package struct IncidentTracker: Sendable {
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
         case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all, at: now)
         case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
-        case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
+        case .health(let kind, let detail, let summary): blindSpots.set(kind, about: detail, summary, at: now)
         case .refusedNodes(let all): troubles.replaceRefusedNodes(by: all, at: now)
         case .settings(let settings):
             self.settings = settings

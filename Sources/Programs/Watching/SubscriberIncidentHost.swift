@@ -20,7 +20,7 @@ package final class SubscriberIncidentHost: IncidentHost {
     }
     /// Inputs are put into the mailbox while this is locked, so that a snapshot keeps its place among the events.
     private let state: Mutex<State>
-    package let inputs: Mailbox<IncidentLoop.Input>
+    package let inputs: Mailbox<Alerting.Input>
     package let poller: DetectorPoller
     /// It is set once, right after the start.
     package let notifier = Mutex<Notifier?>(nil)
@@ -77,7 +77,9 @@ package final class SubscriberIncidentHost: IncidentHost {
             if let carriers = answers.silentCarriers { inputs += state.mirror.note(silentCarriers: carriers) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }
             if let unwatched = answers.unwatched {
-                inputs += ServiceLimit.allCases.map { .blindness(.limit($0), unwatched[$0]) }
+                inputs += ServiceLimit.allCases.compactMap { limit in
+                    limit.healthKind.map { .health($0, unwatched[limit]) }
+                }
             }
             if !answers.missedEvents.isEmpty { inputs.append(.missedEvents(answers.missedEvents)) }
             return inputs
@@ -100,11 +102,11 @@ package final class SubscriberIncidentHost: IncidentHost {
         Timestamp(unixNanoseconds: WallClock.now.subtractingSaturated((MonotonicClock.now - instant).nanoseconds))
     }
 
-    package func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
+    package func look(after view: Alerting.View, at now: Instant) -> [Alerting.Input] {
         updateOrigin(at: now)
         return state.withLock { state in
             state.lastTurn = now
-            return state.mirror.checkSource(at: now)
+            return [.health([])] + state.mirror.checkSource(at: now).map(Alerting.Input.tracker)
         }
     }
 
@@ -113,29 +115,18 @@ package final class SubscriberIncidentHost: IncidentHost {
         if let origin { notifier.withLock { $0 }?.setOrigin(origin) }
     }
 
-    /// The mirror sends a snapshot together with the settings that need one.
-    package func requestSnapshot() {}
-
-    package func requestEvents(since time: Timestamp) { poller.requestEvents(since: time) }
-
-    package func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
-        updateOrigin(at: now)
-        for notice in notices where notice.step != .changed {
+    /// The mirror sends a snapshot together with the settings that need one. A subscriber cannot ask for probes, but the detector
+    /// publishes their results when its own alert is due.
+    package func carryOut(_ effects: Alerting.Effects, showing view: Alerting.View, at now: Instant) {
+        if let time = effects.needsEventsSince { poller.requestEvents(since: time) }
+        if !effects.update.isEmpty { updateOrigin(at: now) }
+        for notice in effects.update.notices where notice.step != .changed {
             Console.note("incident \(notice.step.rawValue): \(notice.incident.summary)")
         }
     }
 
-    /// A subscriber answers no requests.
-    package func note(droppedNodes: [DroppedNode]) {}
-    package func note(replacedNodes: Set<NodeIdentity>, advice: [String]) {}
-    package func note(warningOfUnwatchedNodes: String?) {}
-    package func note(_ forecast: AlertForecast) {}
-
-    /// Subscribers do not know of each other.
-    package func share(incidentsOf tracker: IncidentTracker, at now: Instant) {}
-
-    /// A subscriber cannot ask. The detector publishes a result when its own alert is due.
-    package func request(_ probes: AwaitedProbes) {}
+    /// A subscriber gets no requests.
+    package func answer(_ requests: Int, with incidents: IncidentsAnswer) {}
 
     package func warn(_ sentence: String) { Console.note(sentence) }
 }

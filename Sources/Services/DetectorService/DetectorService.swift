@@ -12,10 +12,9 @@ import ServiceLifecycle
 
 /// The service: heartbeats in, suspicion events out.
 ///
-/// Two threads lead from a heartbeat to an event. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
-/// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has what they share. This type binds the sockets,
-/// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher, and so
-/// has `IncidentService`. In a cluster, `ClusterLink` leads to two further threads.
+/// Three values decide, and each has a thread: `DetectorLoop` runs `Detection`, `EventPublisher` runs the `Feed`, and `IncidentLoop`
+/// runs `Alerting`. `ServiceLinks` has their mailboxes and views. This type binds the sockets, and starts and stops the threads.
+/// In a cluster, `ClusterLink` leads to further threads.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor
@@ -27,7 +26,7 @@ package final class DetectorService: Service {
     let stopPublisher: WakeUp
     private let incidents: IncidentService
     private let failure: ThreadFailure
-    let requests: Mailbox<DetectorLoopInput>
+    let requests: Mailbox<Detection.Input>
     private let connectionWatch: ConnectionWatch
     private let authenticator: Authenticator?
 
@@ -53,66 +52,67 @@ package final class DetectorService: Service {
         let agreedClock = AgreedClock()
         let clocks = configuration.cluster.name == nil ? clocks : agreedClock.correcting(clocks)
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
-        let recovered = try RecoveredState(of: configuration, clocks: clocks, logger: logger)
+        let recovered = try RecoveredState(of: configuration, clocks: clocks, driver: .thread, logger: logger)
         let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
         authenticator = try Authenticator(for: access, in: context)
         let eventSockets = try EventSockets(
             events: configuration.events, control: configuration.control, replies: configuration.limits.replies,
             delivered: delivered, access: access, in: context)
-        let (requests, inputs) = (try Mailbox<DetectorLoopInput>(), try Mailbox<EventPublisherInput>())
-        for notice in recovered.notices { inputs.put(.notice(notice, at: clocks.now)) }
+        let (requests, inputs) = (try Mailbox<Detection.Input>(), try Mailbox<Feed.Input>())
         let (stopDetectorLoop, stopPublisher, failure) = (try WakeUp(), try WakeUp(), ThreadFailure())
         (self.stopDetectorLoop, self.stopPublisher, self.failure, self.requests) = (
             stopDetectorLoop, stopPublisher, failure, requests
         )
 
         let restoredLog = try recovered.restoringLog(of: configuration)
+        var alerting = Alerting.View(at: clocks.now)
+        alerting.health = StoredLosses(inState: configuration.state).issues
         let links = ServiceLinks(
             requests: requests, pings: try PingInbox(), calls: try CallInbox(), publisher: inputs,
-            incidents: try Mailbox(), report: LoopReport(at: clocks.now),
-            limits: LimitLedger(configuration.limits), delivered: delivered, access: access,
-            configurationWatch: try ConfigurationWatch(configuration.provenance.file, logger: logger),
-            losses: StoredLosses(inState: configuration.state), clocks: clocks,
-            logger: logger)
-        let feed = FeedReport(levels: configuration.levels.count)
-        let cluster = try Self.linkToCluster(configuration, recovered, agreedClock, links)
+            incidents: try Mailbox(), reports: try configuration.cluster.name.map { _ in try Mailbox() },
+            detection: Shown(Detection.View(at: clocks.now)),
+            feed: Shown(FeedCounter(levels: configuration.levels.count, at: clocks.now).statistics),
+            alerting: Shown(alerting), limits: LimitLedger(configuration.limits), delivered: delivered,
+            configuration: try ConfigurationWatch(configuration, logger: logger),
+            surroundings: Surroundings(clocks: clocks, access: access, logger: logger))
+        let cluster = Self.linkToCluster(configuration, recovered, agreedClock, links)
         self.cluster = cluster
-        let labels = recovered.labels
-        let loop = DetectorLoopStart(
-            configuration: configuration, recovered: recovered, labels: labels, context: context,
-            source: source, cluster: cluster,
-            queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
-        let (detectorLoop, bound) = try loop.start()
+        let loop = try DetectorLoop(
+            configuration, recovered, source: source, cluster: cluster, queueReader: queueReader, links, in: context,
+            stop: stopDetectorLoop)
+        let bound = loop.bound
+        let detectorLoop = try SocketThread(name: "phi-ingest", owning: loop) { loop in
+            var loop = loop
+            failure.catching { try loop.run() }
+        }
         self.detectorLoop = detectorLoop
         access.audit.publish { inputs.put(.notice(.access($0), at: clocks.now)) }
         let endpoints = ServiceEndpoints(
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
             control: eventSockets.boundControl, http: http)
         self.endpoints = endpoints
-        let log = restoredLog()
         var started: IncidentService?
         do {
+            let restored = try RestoredFeed(
+                configuration, recovered, log: restoredLog(), driver: .thread, links.surroundings)
+            let pauses = recovered.nodePauses
+            links.send(restored.feed.start(pauses: pauses))
+            let scope = Self.alertScope(
+                at: endpoints, agent: source?.agent, folder: configuration.state, logger: logger)
+            let origin = AlertOrigin(ownScope: scope, agent: source?.agent?.node.description, httpAddress: http.address)
             let incidents = try IncidentService(
-                configuration,
-                scope: Self.alertScope(
-                    at: endpoints, agent: source?.agent, folder: configuration.state, logger: logger),
-                agent: source?.agent?.node.description, http: http, log: log, pauses: recovered.nodePauses,
-                cluster: cluster, links,
-                failure: failure)
+                configuration, origin: origin, pauses: pauses, cluster: cluster, links, failure: failure)
             (self.incidents, started) = (incidents, incidents)
+            incidents.availability.inputs.put(.past(restored.past))
             monitor = ServiceMonitor(
-                levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
-                incidents: incidents.link, store: recovered.store, links: links)
+                levels: configuration.levels.map(\.name), bounds: configuration.limits, endpoints: endpoints,
+                cluster: cluster, notifier: incidents.notifier, availability: incidents.availability,
+                store: recovered.store, links: links)
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
-            let outbox = try Self.readPast(
-                recovered.earlierEvents(in: log), hasEvents: log.lastSequence > 0, configuration, cluster: cluster,
-                into: incidents.link.availability, links)
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
-                    sockets: eventSockets, log: log, store: recovered.store,
-                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: outbox,
-                    incidents: incidents.link, links, stop: stopPublisher)
+                    restored.feed, sockets: eventSockets, stores: restored.stores, monitor, stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
                 failure.catching { try publisher.run() }
@@ -125,30 +125,14 @@ package final class DetectorService: Service {
         }
     }
 
-    /// Opens the journal of a cluster, and gives availability the events of earlier runs.
-    private static func readPast(
-        _ own: EarlierEvents, hasEvents: Bool, _ configuration: ServiceConfiguration, cluster: ClusterLink?,
-        into availability: AvailabilityLink, _ links: ServiceLinks
-    ) throws -> ClusterOutbox? {
-        guard let cluster else {
-            availability.inputs.put(.past([own]))
-            return nil
-        }
-        let (journal, past) = try ClusterJournal.open(configuration, hasOwnPast: hasEvents, links)
-        availability.inputs.put(.past(own.followed(by: past, since: journal.since)))
-        return ClusterOutbox(cluster, journal)
-    }
-
     private static func linkToCluster(
         _ configuration: ServiceConfiguration, _ recovered: RecoveredState, _ clock: AgreedClock, _ links: ServiceLinks
-    ) throws -> ClusterLink? {
-        guard let name = configuration.cluster.name else { return nil }
-        let link = try ClusterLink(
-            ClusterStatus(name: name, detector: configuration.cluster.detectorName), clock: clock, links)
+    ) -> ClusterLink? {
+        guard let name = configuration.cluster.name, let reports = links.reports else { return nil }
         links.access.admitOtherDetectors()
-        link.reports.put(.restored(recovered.verdicts()))
-        link.reports.put(.paused(Array(recovered.nodePauses.keys)))
-        return link
+        links.send(Mail(cluster: recovered.reportsForCluster))
+        let status = ClusterStatus(name: name, detector: configuration.cluster.detectorName)
+        return ClusterLink(status, reports: reports, clock: clock, links)
     }
 
     /// The agents of a gossip cluster all know the same nodes, so they share their alerts.
@@ -163,9 +147,9 @@ package final class DetectorService: Service {
 
     /// Applies another configuration, as far as that is possible without a restart.
     package func reload(_ reload: Reload) {
-        monitor.links.configurationWatch.noteReload(of: reload.configuration.provenance.file)
-        requests.put(.request(.reload(reload)))
+        monitor.links.configuration.noteReload(of: reload.configuration)
         incidents.reload(reload.configuration)
+        monitor.links.send(Mail(after: reload))
     }
 
     /// Runs until the task is cancelled or the service group shuts down, and then stops.
@@ -180,7 +164,7 @@ package final class DetectorService: Service {
     func retryStore() {
         guard let store = monitor.store, store.loss != nil else { return }
         store.reopenIfNeeded()
-        // The publisher resumes the store at the end of its turn, so it has done that before it takes the second input.
+        // The publisher resumes the store at the beginning of its turn, so it has done that before it takes the second input.
         for _ in 0..<2 {
             let hasTurned = DispatchSemaphore(value: 0)
             monitor.links.publisher.put(.reading { _ in hasTurned.signal() })

@@ -1,3 +1,4 @@
+import Logging
 import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
@@ -18,6 +19,12 @@ final class LimitLedger: Sendable {
         var refused: Int64 = 0
         var lastRefusal: Instant?
     }
+    /// What `Detection` has found.
+    enum Note: Sendable {
+        case refused(Int, by: ServiceLimit)
+        /// The number of its nodes, and what it keeps on purpose.
+        case usage(nodes: Int, bytes: Int)
+    }
     private struct Reported {
         var refused: Int64
         var at: Instant
@@ -28,14 +35,8 @@ final class LimitLedger: Sendable {
         /// What the service keeps on purpose, by the thread that keeps it, in bytes.
         var kept: [Keeper: Int] = [:]
         var subscribers = 0
-        var unwatched = UnwatchedNodes.Report()
         /// Whether nodes may connect.
         var isAccepting = true
-
-        func summary(of limit: ServiceLimit) -> String? {
-            guard limit == .connections else { return unwatched.summaries[limit] }
-            return isAccepting ? nil : limit.summary(unwatched: "nodes that are not connected yet")
-        }
     }
     enum Keeper { case detector, eventLog }
     private let state: Mutex<State>
@@ -75,15 +76,23 @@ final class LimitLedger: Sendable {
     }
     func note(kept bytes: Int, by keeper: Keeper) { state.withLock { $0.kept[keeper] = bytes } }
 
-    func note(_ limit: ServiceLimit, used: Int) { state.withLock { $0.entries[limit, default: Entry()].used = used } }
+    func apply(_ note: Note, at now: Instant) {
+        switch note {
+        case .refused(let count, let limit): refused(count, by: limit, at: now)
+        case .usage(let nodes, let bytes):
+            state.withLock { state in
+                state.entries[.nodes]?.used = nodes
+                state.kept[.detector] = bytes
+            }
+        }
+    }
 
-    func note(_ unwatched: UnwatchedNodes.Report) { state.withLock { $0.unwatched = unwatched } }
-
-    /// Which nodes the detector cannot watch because of a limit, as a sentence; nil if there are none.
-    func unwatched(by limit: ServiceLimit) -> String? { state.withLock { $0.summary(of: limit) } }
-
-    /// The same as in `UnwatchedNodes.Report`.
-    var isFullSinceStart: Bool { state.withLock(\.unwatched.isFullSinceStart) }
+    /// `Detection` finds the issues of the other limits.
+    var issues: [HealthIssue] {
+        guard !state.withLock(\.isAccepting) else { return [] }
+        let sentence = ServiceLimit.connections.summary(unwatched: "nodes that are not connected yet")
+        return [HealthIssue(.connectionsLimit, sentence)]
+    }
 
     func refused(_ count: Int = 1, by limit: ServiceLimit, at now: Instant) {
         guard count > 0 else { return }
@@ -93,8 +102,18 @@ final class LimitLedger: Sendable {
         }
     }
 
-    /// What each limit refused since its last report, if that is due.
-    func dueReports(at now: Instant) -> [(limit: ServiceLimit, refused: Int64)] {
+    /// Logs what each limit has refused since its last report, if that is due.
+    /// - Returns: The same for the feed.
+    func report(to logger: Logger, at now: Instant) -> [Feed.Input] {
+        dueReports(at: now).map { limit, refused in
+            logger.warning(
+                "\(limit.action(refused)): the limit is reached",
+                metadata: ["limit": "\(limit.rawValue)", "count": "\(refused)"])
+            return .notice(.limitReached(limit, refused: refused), at: now)
+        }
+    }
+
+    private func dueReports(at now: Instant) -> [(limit: ServiceLimit, refused: Int64)] {
         state.withLock { state in
             ServiceLimit.allCases.compactMap { limit in
                 let (refused, last) = (state.entries[limit]?.refused ?? 0, state.reported[limit])
@@ -133,11 +152,9 @@ final class LimitLedger: Sendable {
         state.withLock { state in
             ServiceLimit.allCases.compactMap { limit in
                 state.entries[limit].map { entry in
-                    var status = StatusAnswer.LimitStatus(
+                    StatusAnswer.LimitStatus(
                         name: limit.rawValue, limit: entry.limit, used: entry.used, refused: entry.refused,
                         isRefusing: entry.lastRefusal.map { now - $0 < Self.period } ?? false)
-                    status.unwatched = state.summary(of: limit)
-                    return status
                 }
             }
         }
@@ -168,7 +185,7 @@ extension ConnectionWatch {
             case .gossip:
                 agent?.resets.put(())
                 publisher.put(.notice(.socketReset(ServicePort.gossip.rawValue), at: now))
-            case let port?: publisher.put(.numbered(.reset(port)))
+            case let port?: publisher.put(.reset(port))
             case nil: break
             }
         }

@@ -5,7 +5,6 @@ import PhiEvents
 /// The clocks of a service, which tests can replace. Verdicts rest only on the monotonic clock, because the others may jump.
 ///
 /// The threads that wait for the disk, for receivers of alerts, and for the system's connections keep the system's clocks.
-/// So do times that serve as identifiers, which must differ even if a test's clock stands still.
 struct ServiceClocks: Sendable {
     var monotonic = LoopClock.system
     var boot: @Sendable () -> Instant
@@ -19,14 +18,27 @@ struct ServiceClocks: Sendable {
     /// Present offset from the monotonic clock to civil time, in nanoseconds.
     var civilOffset: Int64 { wall().subtractingSaturated(now.nanoseconds) }
 
-    func civilTime(of instant: Instant) -> Timestamp {
-        Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(civilOffset))
-    }
+    var time: ServiceTime { ServiceTime(now: now, civilOffset: civilOffset) }
+
+    func civilTime(of instant: Instant) -> Timestamp { time.civil(of: instant) }
 
     /// All clocks at one moment; nil if the thread was held up between two readings, which would look like a jump.
     var reading: ClockReading? {
         let start = now
         let reading = ClockReading(monotonic: start, boot: boot(), wall: wall())
         return now - start < .milliseconds(2) ? reading : nil
+    }
+}
+
+/// One reading of the clocks.
+struct ServiceTime: Sendable {
+    let now: Instant
+    /// From instants to civil time, in nanoseconds.
+    let civilOffset: Int64
+
+    var civil: Timestamp { civil(of: now) }
+
+    func civil(of instant: Instant) -> Timestamp {
+        Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(civilOffset))
     }
 }

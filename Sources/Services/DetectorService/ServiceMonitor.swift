@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiConfiguration
 import PhiEventLoop
 import PhiEvents
+import PhiNotifications
 import PhiReceivingService
 import PhiRequests
 import PhiRoles
@@ -10,9 +11,10 @@ import PhiRoles
 package struct ServiceMonitor: Sendable {
     package let levels: [String]
     let bounds: ServiceConfiguration.Limits
-    let feed: FeedReport
+    let endpoints: ServiceEndpoints
     let cluster: ClusterLink?
-    let incidents: IncidentLink
+    let notifier: Notifier
+    let availability: AvailabilityLink
     /// Weak, because the state folder is locked as long as it exists.
     weak var store: StoreWriter?
     let links: ServiceLinks
@@ -23,9 +25,9 @@ package struct ServiceMonitor: Sendable {
     private static let requestTimeout: Duration = .seconds(60)
 
     /// When the detection loop last turned.
-    package var lastTurn: Instant { links.report.turn(at: links.now).at }
+    package var lastTurn: Instant { links.turn.at }
     /// Number of nodes by their verdict at the first level, at most a second old.
-    package var verdicts: [Verdict: Int] { feed.statistics.withLock(\.verdicts) }
+    package var verdicts: [Verdict: Int] { links.feed.view.verdicts }
 
     /// Whether the service has a state folder, and cannot write to it at present.
     package var hasLostStore: Bool { store?.loss != nil }
@@ -34,25 +36,21 @@ package struct ServiceMonitor: Sendable {
     package func measure() async -> ServiceMeasurements {
         let census = NodeCensus(maxGroups: bounds.groups, maxNodes: bounds.nodeMetrics)
         let detector = await reply { links.requests.put(.census(PendingCensus(census: census, deliver: $0))) }
-        let now = links.now
-        let turn = links.report.turn(at: now)
-        var feed = feed.statistics.withLock { $0 }
+        let health = health
+        let turn = health.detection
+        var feed = links.feed.view
         feed.pending += links.publisher.count
-        var measurements = ServiceMeasurements(
-            levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
-            limits: links.limits.status(at: now), subscribers: links.limits.subscribers, feed: feed, detector: detector,
-            security: links.access.status, cluster: cluster?.status, incidents: incidents.statistics)
-        measurements.problems = sources.problems
-        measurements.alertScope = incidents.notifier.scope
-        return measurements
-    }
-
-    private var sources: ProblemSources {
-        ProblemSources(links: links, store: store, incidents: incidents, cluster: cluster)
+        feed.store = store?.statistics
+        return ServiceMeasurements(
+            problems: health.problems, levels: levels, listening: turn.listening, sinceLastTurn: health.now - turn.at,
+            holds: turn.heldGroups.count, limits: health.limits, subscribers: links.limits.subscribers, feed: feed,
+            detector: detector, security: links.access.status, cluster: health.cluster,
+            incidents: IncidentStatistics(open: health.alerting.open, receivers: health.receivers),
+            alertScope: notifier.scope)
     }
 
     /// What is wrong, and why verdicts are delayed at present, one sentence each.
-    package var warnings: [String] { sources.warnings(about: sources.problems) }
+    package var warnings: [String] { health.warnings }
 
     /// How many file descriptors the connections of nodes and subscribers leave, beyond the reserve of the service.
     package var spareDescriptors: Int {
@@ -74,12 +72,9 @@ package struct ServiceMonitor: Sendable {
             case .events, .members, .history, .detector: true
             }
         return await reply(within: Self.requestTimeout, needsLoop: needsLoop) {
-            links.publisher.put(
-                .answered(
-                    .request(
-                        ReceivedRequest(
-                            request: .success(request), sink: ReplySink($0), address: address, sender: sender,
-                            role: .tokens))))
+            let received = ReceivedRequest(
+                request: .success(request), sink: ReplySink($0), address: address, sender: sender, role: .tokens)
+            links.publisher.put(.answered(.request(received.authorized(audit: links.access.audit))))
         }
     }
 
@@ -102,7 +97,11 @@ package struct ServiceMonitor: Sendable {
         OverviewAnswer, FleetCells?
     )? {
         await reply(within: Self.requestTimeout) { deliver in
-            links.requests.put(.request(.overview(OverviewSurvey(request, cells: cells) { deliver(($0, $1)) })))
+            let survey = OverviewSurvey(request, cells: cells) { overview, cells in
+                deliver((overview, cells))
+                return nil
+            }
+            links.requests.put(.request(.overview(survey)))
         }
     }
 
@@ -119,7 +118,7 @@ package struct ServiceMonitor: Sendable {
         to send: (@escaping @Sendable (Value) -> Void) -> Void
     ) async -> Value? {
         // Requests would accumulate before a loop that hangs.
-        guard !needsLoop || links.report.turn(at: links.now).listening != .stalled else { return nil }
+        guard !needsLoop || links.turn.listening != .stalled else { return nil }
         let (replies, continuation) = AsyncStream<Value>.makeStream()
         send { continuation.yield($0) }
         let timer = Task {
@@ -129,6 +128,38 @@ package struct ServiceMonitor: Sendable {
         defer { timer.cancel() }
         return await replies.first { _ in true }
     }
+}
+
+extension ServiceMonitor: ServiceFacts {
+    var alerting: Alerting.View { links.alerting.view }
+
+    var health: ServiceHealth {
+        let now = links.now
+        return ServiceHealth(
+            now: now, detection: links.turn, alerting: alerting, cluster: cluster?.status,
+            receivers: notifier.receivers, limits: links.limits.status(at: now), storeLoss: store?.loss.map { "\($0)" },
+            outside: links.access.issues + links.configuration.issues + links.limits.issues)
+    }
+
+    func addingReceipts(to incidents: [Incident]) -> [Incident] { notifier.addingReceipts(to: incidents) }
+
+    func complete(_ status: inout StatusAnswer) {
+        status.endpoints = endpoints.addresses
+        status.httpFailure = endpoints.http.failure
+        status.stateStore = store.map {
+            StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
+        }
+        status.security = links.access.status
+        status.cluster?.nodes = cluster?.fleet.count
+        status.alertScope = notifier.scope
+    }
+}
+
+/// What status and metrics say about incidents and notifications.
+package struct IncidentStatistics: Sendable {
+    /// Nil until those of an earlier run are restored.
+    package var open: [Incident]?
+    package var receivers: [ReceiverStatus] = []
 }
 
 /// What the metrics of a service are made from.

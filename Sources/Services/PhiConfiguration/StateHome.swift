@@ -42,7 +42,10 @@ package enum StateHome: Hashable, Sendable {
     /// - Returns: Nil if all its ports are `*`. Nothing then tells its next start from another detector.
     package func folder(of detector: ServiceConfiguration, gossip: Endpoint? = nil) -> String? {
         if case .ofUnit(let path) = self { return path }
-        let kinds = [gossip.map { [$0] }, detector.heartbeats, detector.security.listen?.endpoints, detector.control, detector.events]
+        let kinds = [
+            gossip.map { [$0] }, detector.heartbeats, detector.security.listen?.endpoints, detector.control,
+            detector.events,
+        ]
         let prefix = gossip == nil ? Self.detectorPrefix : "agent-"
         return kinds.lazy.compactMap { $0?.lastingName }.first.map { folder(named: prefix + $0) }
     }

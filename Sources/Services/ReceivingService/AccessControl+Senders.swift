@@ -5,13 +5,6 @@ import PhiPlatform
 import PhiRequests
 import PhiRoles
 
-/// What an alert about access is about.
-package enum AccessAlert: Hashable, Sendable {
-    case lockout
-    case refusal(group: String)
-    case expiry(group: String)
-}
-
 /// A machine that has joined is heard, or a person is told the true reason. A mistake that is not repeated, and a stranger, alert no one.
 extension AccessControl {
     private var entrance: Entrance {
@@ -99,26 +92,30 @@ extension AccessControl {
 
     // MARK: What people are told
 
-    package var presentProblems: [Problem] {
+    /// Those that have no incidents.
+    package var issues: [HealthIssue] {
         let now = MonotonicClock.now
         let survey = survey(at: now)
         let seen = problems.present(at: now)
-        let unseen = survey.refused.filter { node, _ in !seen.contains { $0.node == node.description } }.prefix(
+        let unseen = survey.refused.filter { node, _ in !seen.contains { $0.node == node } }.prefix(
             Problem.maxOfKind)
         let expiring = rules.expiring(at: Self.now).prefix(Problem.maxOfKind).map { holder in
             let time = max(0, holder.expiry - Self.now.unixNanoseconds).seconds.spokenDuration
-            return Problem(.expiringKey, "the key \(holder.name) expires in \(time): replace it, or revoke it")
+            return HealthIssue(.expiringKey, "the key \(holder.name) expires in \(time): replace it, or revoke it")
         }
-        let refused = unseen.map { Problem(.refusedSender, "\($0) is refused: \($1)", about: $0) }.sorted {
-            $0.text < $1.text
+        let refused = unseen.map { HealthIssue(.refusedSender, "\($0) is refused: \($1)", node: $0) }
+        var issues = addresses.problems.map { HealthIssue(.address, $0) }
+        issues += lockouts.map { HealthIssue(.refusedSender, $0) }
+        issues += seen + refused.sorted { $0.sentence < $1.sentence } + expiring
+        issues += status.problems.map {
+            HealthIssue(.roles, "invalid role file, whose old rules stay in effect: \($0)")
         }
-        let missing = addresses.problems.map { Problem(.address, $0) }
-        return missing + lockouts.map { Problem(.refusedSender, $0) } + seen + refused + expiring
+        return issues + warningsOfRefusedSuccessors.map { HealthIssue(.refusedSuccessor, $0) }
     }
 
     /// A sentence for each address from which a sender is refused while nodes of that address have said goodbye. The sender may be
     /// one of them with a new key, and no timeout would show that.
-    package var warningsOfRefusedSuccessors: [String] {
+    private var warningsOfRefusedSuccessors: [String] {
         problems.refusedNeighbours(at: MonotonicClock.now).compactMap { address, refusal in
             let nodes = senders.book.withLock { $0.leftNodes(at: address) }
             guard let first = nodes.map(\.description).min() else { return nil }
@@ -143,27 +140,28 @@ extension AccessControl {
         }.sorted()
     }
 
-    /// The summary of each alert that is due, and the suspected nodes for which the alerts about refusals speak.
-    /// - Parameter open: Those of the last call.
-    package func alerts(after open: Set<AccessAlert>, at now: Instant) -> (
-        summaries: [AccessAlert: String], refused: Set<NodeIdentity>
+    /// The issues that have incidents, and the suspected nodes for which those about refusals speak.
+    /// - Parameter former: Those of the last call, among others.
+    package func alerts(after former: [HealthIssue], at now: Instant) -> (
+        issues: [HealthIssue], refused: Set<NodeIdentity>
     ) {
         let survey = survey(at: now)
-        var alerts = expiryAlerts(in: survey)
-        alerts.merge(refusalAlerts(in: survey, after: open, at: now)) { first, _ in first }
-        alerts[.lockout] = (addresses.lastingProblem(at: now) ?? lockouts.first).map {
-            $0.prefix(1).uppercased() + $0.dropFirst()
-        }
-        return (alerts, Set(survey.refused.keys.filter { alerts[.refusal(group: $0.group)] != nil }))
+        let open = Set(former.filter { $0.kind == .refusal }.compactMap(\.topic.detail))
+        let refusals = refusalAlerts(in: survey, after: open, at: now)
+        var issues = expiryAlerts(in: survey).map { HealthIssue(.expiry, about: $0, $1) }
+        issues += refusals.map { HealthIssue(.refusal, about: $0, $1) }
+        issues.add(.lockout, addresses.lastingProblem(at: now) ?? lockouts.first)
+        return (issues, Set(survey.refused.keys.filter { refusals[$0.group] != nil }))
     }
 
-    private func expiryAlerts(in survey: Entrance.Survey) -> [AccessAlert: String] {
+    /// By group.
+    private func expiryAlerts(in survey: Entrance.Survey) -> [String: String] {
         let rules = rules
-        var alerts: [AccessAlert: String] = [:]
+        var alerts: [String: String] = [:]
         for holder in rules.expiring(at: Self.now).reversed() {
             let time = Timestamp(unixNanoseconds: holder.expiry).forPeople
             for group in survey.users[holder.fingerprint, default: [:]].keys {
-                alerts[.expiry(group: group)] =
+                alerts[group] =
                     "The key \(holder.name) expires at \(time), and nodes of group \(group) still use it: give them a new one, and restart them"
             }
         }
@@ -171,17 +169,18 @@ extension AccessControl {
         for (key, groups) in survey.users {
             guard let holder = rules.lapsed(key) else { continue }
             for group in groups.keys {
-                alerts[.expiry(group: group)] =
+                alerts[group] =
                     "The key \(holder.name) has expired, and nodes of group \(group) still use it: give them a new one"
             }
         }
         return alerts
     }
 
-    private func refusalAlerts(in survey: Entrance.Survey, after open: Set<AccessAlert>, at now: Instant)
-        -> [AccessAlert: String]
+    /// By group.
+    private func refusalAlerts(in survey: Entrance.Survey, after open: Set<String>, at now: Instant)
+        -> [String: String]
     {
-        var alerts: [AccessAlert: String] = [:]
+        var alerts: [String: String] = [:]
         var refused = Dictionary(uniqueKeysWithValues: survey.refused.map { ($0, "\($0) is refused: \($1)") })
         for (node, text) in problems.repeatedRefusals(at: now) where refused[node] == nil {
             let state = senders.book.withLock { $0[node]?.state }
@@ -190,9 +189,9 @@ extension AccessControl {
         }
         for (group, nodes) in Dictionary(grouping: refused.keys, by: \.group) {
             // The alert of a single node names the refusal already.
-            let isTold = nodes.count == 1 && survey.refused[nodes[0]] != nil && !open.contains(.refusal(group: group))
+            let isTold = nodes.count == 1 && survey.refused[nodes[0]] != nil && !open.contains(group)
             guard !isTold, let text = nodes.compactMap({ refused[$0] }).min() else { continue }
-            alerts[.refusal(group: group)] =
+            alerts[group] =
                 "Phi does not hear \(counted(nodes.count, "node")) of group \(group): \(text)"
         }
         return alerts

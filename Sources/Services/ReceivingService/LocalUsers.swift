@@ -67,8 +67,8 @@ package final class LocalUsers: Sendable {
         }
     }
 
-    func problems(at now: Instant) -> [Problem] {
+    func issues(at now: Instant) -> [HealthIssue] {
         let present = refusals.withLock { $0 }.filter { $0.value.end > now }
-        return present.map { Problem(.refusedSender, $0.value.text, about: $0.key.node) }
+        return present.map { HealthIssue(.refusedSender, $0.value.text, node: $0.key.node) }
     }
 }

@@ -36,7 +36,7 @@ package final class ProblemBoard: Sendable {
         }
     }
     private struct State {
-        var lasting: [Problem.Kind: Problem] = [:]
+        var lasting: [HealthIssue.Kind: HealthIssue] = [:]
         var refusals: [Sender: Refusal] = [:]
         /// By address, the last refusal of an unknown key from an address that known nodes share with other programs.
         var neighbours: [String: (text: String, at: Instant)] = [:]
@@ -51,8 +51,8 @@ package final class ProblemBoard: Sendable {
     package init() {}
 
     /// - Parameter text: Nil when the problem is over.
-    package func set(_ kind: Problem.Kind, to text: String?) {
-        state.withLock { $0.lasting[kind] = text.map { Problem(kind, $0) } }
+    package func set(_ kind: HealthIssue.Kind, to text: String?) {
+        state.withLock { $0.lasting[kind] = text.map { HealthIssue(kind, $0) } }
     }
 
     /// Only for the holder of a key that is or was listed, or for the address of such a holder. Strangers are no problem.
@@ -153,12 +153,12 @@ package final class ProblemBoard: Sendable {
             refusals.compactMap { refusal in refusal.node.map { ($0, refusal.text) } }, uniquingKeysWith: min)
     }
 
-    package func present(at now: Instant) -> [Problem] {
+    package func present(at now: Instant) -> [HealthIssue] {
         let state = state.withLock { $0 }
         let refusals = state.refusals.values.filter {
             $0.end > now && !$0.isDismissed && ($0.node != nil || $0.isRepeated)
         }
-        let problems = Array(state.lasting.values) + refusals.map { Problem(.refusedSender, $0.text, about: $0.node) }
-        return (problems + localUsers.problems(at: now)).sorted { $0.text < $1.text }
+        let refused = refusals.map { HealthIssue(.refusedSender, $0.text, node: $0.node) }
+        return (state.lasting.values + refused + localUsers.issues(at: now)).sorted { $0.sentence < $1.sentence }
     }
 }

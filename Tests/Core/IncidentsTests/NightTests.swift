@@ -82,11 +82,13 @@ import Testing
         watch.set(["api/api-1", "api/api-2"], .suspected, at: 100)
         watch.set(["api/a", "api/b"], .learning, at: 101)
         watch.run(to: 200)
-        #expect(watch.tracker.open.count == 2 && watch.tracker.advice.count == 1 && watch.tracker.replacedNodes.isEmpty)
+        #expect(
+            watch.tracker.open.count == 2 && watch.tracker.issues(at: Timestamp(unixNanoseconds: 0)).count == 1
+                && watch.tracker.replacedNodes.isEmpty)
         try watch.restart(at: 200)
         watch.change { $0.members["api"] = .replaceable }
         watch.run(to: 201)
-        #expect(watch.tracker.open.isEmpty && watch.tracker.advice.isEmpty)
+        #expect(watch.tracker.open.isEmpty && watch.tracker.issues(at: Timestamp(unixNanoseconds: 0)).isEmpty)
     }
 }
 

@@ -214,9 +214,9 @@ import Testing
 
     @Test(arguments: [true, false]) mutating func `stays so over a restart only if it says it again`(says: Bool) throws
     {
-        watch.apply(.blindness(.source("a"), "No beacons from a"))
+        watch.apply(.health(.source, about: "a", "No beacons from a"))
         try watch.restart(at: 100)
-        if says { watch.apply(.blindness(.source("a"), "No beacons from a")) }
+        if says { watch.apply(.health(.source, about: "a", "No beacons from a")) }
         watch.run(to: 999)
         #expect(watch.messages.map(\.at) == (says ? [10] : [10, 110]))
     }

@@ -39,7 +39,7 @@ import Testing
     @Test mutating func `stay as they are until verdicts are known`() throws {
         let open = watch.tracker.open.filter { $0.kind != .blind }
         try watch.restore(watch.saved)
-        watch.apply(.blindness(.source("a"), "No beacons from a"))
+        watch.apply(.health(.source, about: "a", "No beacons from a"))
         watch.run(to: 9999)
         #expect(watch.tracker.open.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
     }

@@ -26,12 +26,8 @@ import Testing
     }
 
     @Test func `warns of a receiver that fails, even while all nodes are up`() {
-        var failing = ReceiverStatus(name: "slack", kind: "slack")
-        failing.failure = "it is away"
         var headline = Headline(incidents: OpenIncidents()) { $0 == .up ? 2 : 0 }
-        var facts = ProblemFacts()
-        facts.receivers = [ReceiverStatus(name: "mail", kind: "email"), failing]
-        headline.mention(facts.problems)
+        headline.mention([HealthIssue(.receiver, "the receiver slack fails")].problems)
         #expect(headline.severity == .warning && headline.text == "All 2 nodes are up; the receiver slack fails")
     }
 

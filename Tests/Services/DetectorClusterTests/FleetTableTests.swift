@@ -5,6 +5,7 @@ import Testing
 
 @testable import PhiDetectorCluster
 @testable import PhiEvents
+@testable import WholeServiceTests
 
 private func instant(_ number: Int) -> Instant { Instant(nanoseconds: 0) + .seconds(number) }
 

@@ -97,12 +97,11 @@ import Testing
     }
 
     @Test func `are the same in metrics, page, what-if, replays, and report`() throws {
-        let feed = FeedReport(levels: 2)
-        var (detector, events, counter) = (first, [Event](), FeedCounter(feed, at: start))
+        var (detector, events, counter) = (first, [Event](), FeedCounter(levels: 2, at: start))
         for input in inputs { detector.apply(input, into: &events) }
         for event in events { counter.count(event) }
-        counter.note(pending: 0, verdicts: [:], store: nil, at: end)
-        #expect(feed.statistics.withLock { $0.levels.map(\.suspicions) } == [Self.expected, .init(outages: 2)])
+        counter.note(pending: 0, verdicts: [:], at: end)
+        #expect(counter.statistics.levels.map(\.suspicions) == [Self.expected, .init(outages: 2)])
 
         var overview = OverviewAnswer(at: Timestamp(unixNanoseconds: 0))
         (overview.states, overview.mistakes) = (["trusted": 9], counter.recentMistakes)

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEvaluation
 import PhiEvents
+import PhiNotifications
 import PhiRequests
 import Testing
 
@@ -38,10 +39,9 @@ import Testing
 
     @Test func `has a warning for a hold and for a detector that does not listen`() {
         func warnings(_ listening: Listening, holds: [String] = []) -> [String] {
-            var facts = ProblemFacts()
-            facts.listening = listening
-            facts.holds = holds
-            return facts.problems.warnings(while: listening)
+            let now = Instant(nanoseconds: 0)
+            let view = Detection.View(at: now, listening: listening, heldGroups: holds)
+            return ServiceHealth(now: now, detection: view, alerting: Alerting.View(at: now)).warnings
         }
         #expect(Listening.allCases.filter { warnings($0).isEmpty } == [.yes, .catchingUp])
         #expect(warnings(.overloaded, holds: ["edge"]).last?.hasPrefix("Suspicions in group edge are held") == true)

@@ -15,7 +15,7 @@ import Testing
     @Test func `receives an answer as JSON, without an id, when the reply is delivered`() throws {
         let received = Received()
         guard
-            case .answered(.reply(let reply)) = EventPublisherInput.answer(ForgetAnswer(node: "a/b"), to: received.sink)
+            case .answered(.reply(let reply)) = Feed.Input.answer(ForgetAnswer(node: "a/b"), to: received.sink)
         else {
             Issue.record("an answer is no reply")
             return
@@ -27,7 +27,7 @@ import Testing
 
     @Test func `receives a refusal with its reason`() throws {
         let (received, error) = (Received(), ControlError(.refused, "ask again later"))
-        guard case .answered(.reply(let reply)) = EventPublisherInput.refusal(error, to: received.sink) else {
+        guard case .answered(.reply(let reply)) = Feed.Input.refusal(error, to: received.sink) else {
             Issue.record("a refusal is no reply")
             return
         }

@@ -117,7 +117,7 @@ import Testing
             RecordingHeader(
                 createdAt: 0, start: at(0), wallOffset: 0, program: "test", detector: "normal"))
         let recorder = try Recorder(RecordingBounds(folder: folder.path), beginning)
-        let (disk, ending) = (DispatchSemaphore(value: 0), RecorderShutdown())
+        let disk = DispatchSemaphore(value: 0)
         recorder.begin {
             disk.wait()
             return beginning
@@ -125,9 +125,9 @@ import Testing
         var records = RecordBuffer()
         records.append(.timestampUncertainty(7))
         recorder.write(records)
-        ending.add(recorder)
+        recorder.end()
         disk.signal()
-        ending.join()
+        recorder.join()
         var reader = try RecordingReader([folder.path])
         var parts: [RecordingItem] = []
         while let part = try reader.next() { parts.append(part) }

@@ -33,7 +33,8 @@ struct Ntfy: Channel {
         // At priority 2, a phone neither rings nor vibrates.
         request.fields["Priority"] = delivery.messages.allSatisfy(\.wasMissed) ? "2" : "3"
         if text.isRecovery { request.fields["Tags"] = "white_check_mark" }
-        if delivery.messages.contains(where: { $0.phase == .firing && !$0.incident.isAboutRedundancy }) {
+        if delivery.messages.contains(where: { $0.phase == .firing && $0.incident.healthRule?.harm != .lostRedundancy })
+        {
             request.fields["Priority"] = "4"
             request.fields["Tags"] = "rotating_light"
         }

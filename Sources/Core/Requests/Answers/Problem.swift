@@ -3,7 +3,7 @@ import PhiEvents
 
 /// Something that is wrong at present, and needs a person. All is well only while a detector has none, and suspects no node.
 public struct Problem: Codable, Hashable, Sendable {
-    /// In the order in which they are listed.
+    /// The released names, in the order in which they are listed. `HealthRule` says which issue has which.
     package enum Kind: String, CaseIterable, Sendable {
         case address, overload, hold, store, limit, cluster, gossip
         case refusedSender = "refused-sender"
@@ -35,52 +35,12 @@ public struct Problem: Codable, Hashable, Sendable {
     }
 }
 
-/// The one rule that says which facts are problems. The status, its exit status, the headline, and the metric all follow its list.
-package struct ProblemFacts {
-    package var listening = Listening.yes
-    /// Names of groups, or `all`.
-    package var holds: [String] = []
-    package var heldCarriers: [HeldCarrier] = []
-    package var storeLoss: String?
-    package var limits: [StatusAnswer.LimitStatus] = []
-    package var cluster: ClusterStatus?
-    package var invalidRoles: [String] = []
-    package var receivers: [ReceiverStatus] = []
-    package var incidents: [Incident] = []
-    /// Those that their owners have worded already.
-    package var others: [Problem] = []
-
-    package init() {}
-
-    package var problems: [Problem] {
-        var all = others
-        if listening == .overloaded {
-            all.append(Problem(.overload, "the detector is overloaded: it suspects no node until it has caught up"))
-        }
-        if listening == .stalled {
-            all.append(Problem(.overload, "the detector is stalled: it receives no heartbeats and suspects no node"))
-        }
-        all += heldCarriers.map {
-            Problem(.hold, "nothing arrives through the \($0.carrier): the suspicions of its nodes are held")
-        }
-        let explained = Set(heldCarriers.lazy.flatMap(\.groups))
-        all += holds.filter { !explained.contains($0) }.map {
-            Problem(
-                .hold,
-                "suspicions in \($0 == "all" ? "all groups" : "group \($0)") are held: many nodes fell silent at once")
-        }
-        if let storeLoss { all.append(Problem(.store, "persistence disabled: \(storeLoss)")) }
-        all += limits.filter { ServiceLimit(rawValue: $0.name)?.refusesNodes == true }.compactMap(\.refusal).map {
-            Problem(.limit, $0)
-        }
-        if let cluster, cluster.scope == .local, let reason = cluster.problem {
-            all.append(Problem(.cluster, "this detector takes no part in its cluster: \(reason)"))
-        }
-        all += ((cluster?.problems ?? []) + (cluster?.differences ?? [])).map { Problem(.cluster, $0) }
-        all += invalidRoles.map { Problem(.roles, "invalid role file, whose old rules stay in effect: \($0)") }
-        all += receivers.filter { $0.failure != nil }.map { Problem(.receiver, "the receiver \($0.name) fails") }
-        all += incidents.filter { !$0.isSilenced }.map { Problem(.incident, $0.summary) }
-        return Problem.Kind.allCases.flatMap { kind in all.filter { $0.kind == kind.rawValue }.prefix(Problem.maxOfKind)
+extension [Problem] {
+    /// The list that the status, its exit status, the headline, and the metric all follow.
+    package func listed(with incidents: [Incident]) -> [Problem] {
+        let all = self + incidents.filter { !$0.isSilenced }.map { Problem(.incident, $0.summary) }
+        return Problem.Kind.allCases.flatMap { kind in
+            all.filter { $0.kind == kind.rawValue }.prefix(Problem.maxOfKind)
         }
     }
 }

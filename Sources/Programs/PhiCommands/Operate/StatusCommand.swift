@@ -188,17 +188,16 @@ struct StatusCommand: AsyncParsableCommand {
 
     /// The incidents come from the report, which has only those of the selection.
     private static func problems(in report: Report, of selection: NodeSelection) -> [Problem] {
-        var facts = ProblemFacts()
         // An outage whose other nodes are still down says nothing about the selected ones.
-        facts.incidents = report.incidents.filter { selection == NodeSelection() || $0.kind != .domain }
-        facts.others = (report.service.problems ?? []).filter { problem in
+        let incidents = report.incidents.filter { selection == NodeSelection() || $0.kind != .domain }
+        let others = (report.service.problems ?? []).filter { problem in
             guard let node = problem.node.flatMap({ try? NodeIdentity(writtenAs: $0) }) else {
                 return problem.kind != Problem.Kind.incident.rawValue
             }
             let labels = report.nodes.first { $0.group == node.group && $0.node == node.name }?.labels
             return selection.contains(group: node.group, node: node.name, labels: labels ?? [:])
         }
-        return facts.problems + facts.others.filter { Problem.Kind(rawValue: $0.kind) == nil }
+        return others.listed(with: incidents) + others.filter { Problem.Kind(rawValue: $0.kind) == nil }
     }
 
     private func needsAttention(_ report: Report) -> Bool {
@@ -316,7 +315,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines.append("state store: \(counted(store.events, "event")) in \(store.folder.escapingControls)")
         }
         // The other limits are among the problems.
-        lines += (service.limits ?? []).filter { ServiceLimit(rawValue: $0.name)?.refusesNodes == false }.compactMap(
+        lines += (service.limits ?? []).filter { ServiceLimit(rawValue: $0.name)?.healthKind == nil }.compactMap(
             \.refusal)
         return lines
     }

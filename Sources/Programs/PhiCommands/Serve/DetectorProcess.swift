@@ -145,7 +145,7 @@ extension ClusterLink {
         var common = effective.commonSettings
         // An invitation has one key for all detectors.
         if access.settings.listen != nil { common["security.key"] = [access.listenFingerprint ?? ""] }
-        settings.withLock { $0 = common.mapValues { String(PhiDurableFiles.fingerprint($0).prefix(8)) } }
+        note(settings: common.mapValues { String(PhiDurableFiles.fingerprint($0).prefix(8)) })
     }
 }
 

@@ -10,14 +10,14 @@ final class ProbedTargets: Sendable {
         state.withLock { state in
             guard plan != state.plan else { return }
             state.plan = plan
-            state.cluster?.targets.withLock { $0 = TargetList(plan) }
+            state.cluster?.note(targets: TargetList(plan))
         }
     }
 
     func share(with cluster: ClusterLink?) {
         state.withLock { state in
             state.cluster = cluster
-            cluster?.targets.withLock { $0 = TargetList(state.plan) }
+            cluster?.note(targets: TargetList(state.plan))
         }
     }
 }

@@ -46,7 +46,8 @@ final class WatchNotifier: Sendable {
         self.notifier = notifier
         incidents = try SubscriberThread { stop in
             var loop = IncidentLoop(
-                file.incidents, files: files, inputs: host.inputs, notifier: notifier, host: host, stop: stop)
+                file.incidents, as: .subscriber, files: files, inputs: host.inputs, notifier: notifier, host: host,
+                stop: stop)
             try loop.run()
         }
         var start = VerdictFeed.Start()

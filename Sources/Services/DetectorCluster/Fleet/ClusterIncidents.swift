@@ -96,7 +96,7 @@ struct ClusterIncidents: Sendable {
     private mutating func warnings(ofLeadersIn view: ClusterView) -> [IncidentTracker.Input] {
         let sentences = IdleJobs.warnings(in: view)
         return exchange(&unclaimed, with: Set(sentences.keys)).union(sentences.keys).sorted().map {
-            .blindness(.unclaimedLead(group: $0.description), sentences[$0])
+            .health(.unclaimedLead, about: $0.description, sentences[$0])
         }
     }
 
@@ -106,7 +106,7 @@ struct ClusterIncidents: Sendable {
     )
         -> [IncidentTracker.Input]
     {
-        guard standing.isAlone(at: now) else { return [.blindness(.alone, nil), .blindness(.cutOff, nil)] }
+        guard standing.isAlone(at: now) else { return [.health(.alone, nil), .health(.cutOff, nil)] }
         func sentence(_ consequence: String) -> String {
             "\(member.name) takes no part in the cluster \(status.name), and \(consequence): \(status.problem ?? "it cannot catch up with etcd")"
         }
@@ -118,7 +118,7 @@ struct ClusterIncidents: Sendable {
         if member.table.isolation.isCutOff {
             cutOff = "misses most nodes, so it may be cut off itself, and reports none of them"
         }
-        return [.blindness(.alone, sentence(cutOff ?? alone)), .blindness(.cutOff, cutOff.map(sentence))]
+        return [.health(.alone, sentence(cutOff ?? alone)), .health(.cutOff, cutOff.map(sentence))]
     }
 
     /// What the cluster lacks, and what keeps it from judging.
@@ -127,16 +127,16 @@ struct ClusterIncidents: Sendable {
     {
         guard status.scope == .cluster else { return [.holdsOfCluster([])] }
         let redundancy = Redundancy(view: member.view, time: time)
-        let unheard = Blindness.sentence(
+        let unheard = HealthIssue.sentence(
             undecidedOn: member.doubts.unheard.lasting,
             advice:
                 "only a detector that is gone has had their heartbeats. Start it, let the nodes send to all detectors, or forget them"
         )
         return [
-            .blindness(.missingMember, redundancy.missingDetectors(of: status.name)),
-            .blindness(.impairedMember, redundancy.impairedDetectors),
-            .blindness(.missingEtcdMember, etcd.missingMembers),
-            .blindness(.undecided, unheard),
+            .health(.missingMember, redundancy.missingDetectors(of: status.name)),
+            .health(.impairedMember, redundancy.impairedDetectors),
+            .health(.missingEtcdMember, etcd.missingMembers),
+            .health(.undecided, unheard),
             .holdsOfCluster(member.view.holds.keys.sorted().map(\.heldGroup)),
         ]
     }

@@ -62,3 +62,16 @@ struct ClusterMemory: Sendable {
         return ledgers
     }
 }
+
+extension ClusterEffects {
+    /// The part that is for the detector's values.
+    var news: ClusterLink.News {
+        var news = ClusterLink.News()
+        news.requests = requests
+        news.answers = answers
+        news.journal = journal
+        news.incidents = incidents
+        news.notices = notices
+        return news
+    }
+}

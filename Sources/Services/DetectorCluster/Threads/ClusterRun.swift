@@ -88,17 +88,13 @@ struct ClusterRun: ~Copyable {
     private mutating func carryOut(_ effects: ClusterEffects) throws {
         files.store(part.memory)
         let offset = part.clock.isSettled ? part.clock.offset : nil
-        link.clock.offset.withLock { $0 = offset }
+        link.clock.note(offset: offset)
         link.show(part.status, part.standing, part.fleet)
         let endpoints = effects.forwardedPings.isEmpty ? [] : endpoints(.heartbeats)
         forwarder.send(effects.forwardedPings, to: endpoints, at: MonotonicClock.now)
-        link.send(effects.requests)
+        link.send(effects.news)
         deliver(effects.pingAnswers)
-        for answer in effects.answers { link.deliver(answer) }
         if effects.asksPeers { peers.questions.put(self.endpoints(.control)) }
-        for input in effects.journal { link.send(input) }
-        for input in effects.incidents { link.send(input) }
-        for notice in effects.notices { link.publish(notice) }
         for order in effects.orders { etcd.orders.put(order) }
         for line in effects.log { logger.log(level: line.level, "\(line.text)", metadata: line.metadata) }
         if let refusal = effects.refusal { throw refusal }

@@ -10,13 +10,21 @@ final class CallInbox: Sendable {
         /// Nil unless the client waits for the detector.
         var ticket: Ticket?
     }
+    /// What the detector has made of calls.
+    enum Change: Sendable {
+        case admit(NodeKey), forget(NodeKey)
+        case answer(PingAnswer)
+    }
+    private struct State {
+        var entries: [Entry] = []
+        /// The nodes whose calls the detector has accepted. Their further calls need not wait for it.
+        var admitted: Set<NodeKey> = []
+        var readUntil: Instant?
+    }
     /// Wakes the detector loop. It is apart from the calls, so that one wake-up can serve many.
     let wakeUp: WakeUp
-    private let entries = Mutex<[Entry]>([])
-    /// The nodes whose calls the detector has accepted. Their further calls need not wait for it.
-    private let admitted = Mutex<Set<NodeKey>>([])
+    private let state = Mutex(State())
     private let clients = WaitingClients<PingOutcome>()
-    private let progress = Mutex<Instant?>(nil)
 
     /// Only a loop that hangs lets so many calls wait.
     private static let maxPending = 20_000
@@ -27,31 +35,37 @@ final class CallInbox: Sendable {
     fileprivate func send(
         _ call: HeartbeatCall, isLoopStalled: () -> Bool, answer: @escaping @Sendable (PingOutcome) -> Void
     ) -> PingOutcome? {
-        guard entries.withLock(\.count) < Self.maxPending else { return .noAnswer }
-        if admitted.withLock({ $0.contains(call.node.key) }) {
-            entries.withLock { $0.append(Entry(call: call)) }
+        let outcome: PingOutcome? = state.withLock { state in
+            guard state.entries.count < Self.maxPending else { return .noAnswer }
+            guard state.admitted.contains(call.node.key) else { return nil }
+            state.entries.append(Entry(call: call))
             return .accepted
         }
+        if let outcome { return outcome }
         guard !isLoopStalled() else { return .noAnswer }
         let ticket = clients.add(answer)
-        entries.withLock { $0.append(Entry(call: call, ticket: ticket)) }
+        state.withLock { $0.entries.append(Entry(call: call, ticket: ticket)) }
         return nil
     }
 
-    var isEmpty: Bool { entries.withLock(\.isEmpty) }
+    var isEmpty: Bool { state.withLock { $0.entries.isEmpty } }
 
     func drain() -> [Entry] {
         wakeUp.clear()
-        return entries.withLock { exchange(&$0, with: []) }
+        return state.withLock { exchange(&$0.entries, with: []) }
     }
 
     /// All calls that reached the machine before this instant were sent to this inbox; nil before the first call.
-    var readUntil: Instant? { progress.withLock { $0 } }
-    fileprivate func noteRead(until instant: Instant) { progress.withLock { $0 = instant } }
+    var readUntil: Instant? { state.withLock { $0.readUntil } }
+    fileprivate func noteRead(until instant: Instant) { state.withLock { $0.readUntil = instant } }
 
-    func admit(_ key: NodeKey) { admitted.withLock { _ = $0.insert(key) } }
-    func forget(_ key: NodeKey) { admitted.withLock { _ = $0.remove(key) } }
-    func answer(_ ticket: Ticket, with outcome: PingOutcome) { clients.answer(ticket, with: outcome) }
+    func apply(_ change: Change) {
+        switch change {
+        case .admit(let key): state.withLock { _ = $0.admitted.insert(key) }
+        case .forget(let key): state.withLock { _ = $0.admitted.remove(key) }
+        case .answer(let answer): clients.answer(answer.ticket, with: answer.outcome)
+        }
+    }
 
     /// The service has stopped.
     func close() { clients.close(with: .noAnswer) }
@@ -63,7 +77,7 @@ extension ServiceMonitor {
     ///
     /// - Returns: Nil if the call waits. Another thread then passes its outcome to `answer`.
     package func send(_ call: HeartbeatCall, answer: @escaping @Sendable (PingOutcome) -> Void) -> PingOutcome? {
-        links.calls.send(call, isLoopStalled: { links.report.turn(at: now).listening == .stalled }, answer: answer)
+        links.calls.send(call, isLoopStalled: { links.turn.listening == .stalled }, answer: answer)
     }
 
     package func wakeForCalls() { links.calls.wakeUp.signal() }

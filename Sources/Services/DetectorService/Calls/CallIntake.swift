@@ -1,3 +1,4 @@
+import Logging
 import PhiAccrual
 import PhiConfiguration
 import PhiReceivingService
@@ -5,7 +6,7 @@ import PhiReceivingService
 /// Brings the heartbeats that come by HTTP into the same batches as those that come by ZeroMQ. It also tells the detector when the HTTP
 /// server has fallen behind.
 struct CallIntake {
-    private let links: ServiceLinks
+    private let logger: Logger
     private var numbering = CallNumbering()
     private var lastReport = Instant(nanoseconds: .min)
     /// When the first report of the present delay was made; nil while the server keeps up.
@@ -18,11 +19,11 @@ struct CallIntake {
     /// A server that hangs must not hide dead nodes for ever.
     private static let maxDelay = Duration.seconds(30)
 
-    init(_ links: ServiceLinks) { self.links = links }
+    init(logger: Logger) { self.logger = logger }
 
     mutating func apply(
         _ entries: [CallInbox.Entry], through intake: inout HeartbeatIntake, to fleet: inout WatchedFleet,
-        at now: Instant
+        at now: Instant, into changes: inout [CallInbox.Change]
     ) {
         for start in stride(from: 0, to: entries.count, by: HeartbeatIntake.batch) {
             let batch = entries[start...].prefix(HeartbeatIntake.batch)
@@ -32,21 +33,23 @@ struct CallIntake {
                 intake.append(heartbeat, of: entry.call, for: &fleet)
             }
             intake.applyBatch(to: &fleet, at: now)
-            for entry in batch { conclude(entry, in: &fleet) }
+            for entry in batch { conclude(entry, in: &fleet, into: &changes) }
         }
     }
 
-    private mutating func conclude(_ entry: CallInbox.Entry, in fleet: inout WatchedFleet) {
+    private mutating func conclude(
+        _ entry: CallInbox.Entry, in fleet: inout WatchedFleet, into changes: inout [CallInbox.Change]
+    ) {
         let call = entry.call
         let key = call.node.key
         var outcome = PingOutcome.accepted
         if fleet.watches(key), fleet.detector.knows(key) {
-            if entry.ticket != nil { links.calls.admit(key) }
+            if entry.ticket != nil { changes.append(.admit(key)) }
             if call.report == .alive, fleet.addresses[call.node.identity] != call.peer {
                 fleet.note(call.peer, of: key)
             }
         } else {
-            forget(key)
+            forget(key, into: &changes)
             if !fleet.watches(key) {
                 outcome = .otherShard
             } else if call.report != .leaving {
@@ -54,19 +57,19 @@ struct CallIntake {
                 outcome = .refused(by: isFull ? .nodes : .newNodes)
             }
         }
-        if let ticket = entry.ticket { links.calls.answer(ticket, with: outcome) }
+        if let ticket = entry.ticket { changes.append(.answer(PingAnswer(ticket: ticket, outcome: outcome))) }
     }
 
     /// The node's next call waits for the detector again.
-    mutating func forget(_ key: NodeKey) {
+    mutating func forget(_ key: NodeKey, into changes: inout [CallInbox.Change]) {
         numbering.forget(key)
-        links.calls.forget(key)
+        changes.append(.forget(key))
     }
 
     /// What the detector must know before it handles deadlines; nil if the HTTP server keeps up, or its delay was just reported.
     /// Ask before the inbox is drained, because the server's progress includes the calls in it.
-    mutating func queue(at now: Instant) -> QueuedHeartbeats? {
-        guard let readUntil = links.calls.readUntil, now - readUntil > Self.toleratedDelay else {
+    mutating func queue(readUntil: Instant?, at now: Instant) -> QueuedHeartbeats? {
+        guard let readUntil, now - readUntil > Self.toleratedDelay else {
             behindSince = nil
             return nil
         }
@@ -82,8 +85,8 @@ struct CallIntake {
         let since = behindSince ?? now
         behindSince = since
         guard now - since >= .seconds(1), delay >= .seconds(1) else { return }
-        delayLog.count(true, at: now) { [links] _ in
-            links.logger.warning(
+        delayLog.count(true, at: now) { [logger] _ in
+            logger.warning(
                 """
                 the HTTP server is \(delay.nanoseconds.seconds.formattedDuration) behind; \
                 nodes that send by HTTP are suspected that much later

@@ -8,14 +8,20 @@ package final class AgreedClock: Sendable {
     /// A larger change of the machine's clock is a step, in nanoseconds.
     package static let maxSlew: Int64 = 500_000_000
 
-    /// From the monotonic clock to the cluster's time, in nanoseconds; nil while that is unknown.
-    package let offset = Mutex<Int64?>(nil)
+    private static let unknown = Int64.min
+
+    private let offset = Atomic(unknown)
+
+    /// - Parameter offset: From the monotonic clock to the cluster's time, in nanoseconds; nil while that is unknown.
+    package func note(offset: Int64?) { self.offset.store(offset ?? Self.unknown, ordering: .relaxed) }
 
     func correcting(_ clocks: ServiceClocks) -> ServiceClocks {
         var corrected = clocks
         corrected.wall = { [self] in
             let own = clocks.wall()
-            guard let agreed = offset.withLock({ $0 })?.addingSaturated(clocks.now.nanoseconds) else { return own }
+            let offset = offset.load(ordering: .relaxed)
+            guard offset != Self.unknown else { return own }
+            let agreed = offset.addingSaturated(clocks.now.nanoseconds)
             return own.subtractingSaturated(agreed).magnitude > Self.maxSlew ? agreed : own
         }
         return corrected

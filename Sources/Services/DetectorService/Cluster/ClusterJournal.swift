@@ -29,14 +29,13 @@ struct ClusterJournal {
     private static let maxHeldNotices = 10_000
 
     private(set) var log: EventLog
-    let store: StoreWriter?
+    private let hasStore: Bool
     /// Before this time, the detector's own log is the history. Nil if it has always been in a cluster with a journal.
     let since: Timestamp?
-    var subscribers = WaitingSubscribers()
     /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
     private var held: [NoticeMessage]? = []
-    private var unstored: [PackedEvent] = []
-    private var unstoredChanges: [StoreChange] = []
+    private var commits: [StoreCommit] = []
+    private var availability: [AvailabilityEvent] = []
     private var pauses = LoggedPauses()
     private var isPastComplete = true
     /// The time of the first past event of this run.
@@ -47,11 +46,11 @@ struct ClusterJournal {
     /// The incidents that ended while the detector did not run. Its own tracker ends those again that it had open.
     private var missedEnds: Set<String> = []
     /// The notice about a time in which no detector listened, until it is passed on.
-    var downtimeOfCluster: NoticeMessage?
+    private var downtimeOfCluster: NoticeMessage?
 
-    init(log: EventLog, store: StoreWriter?, since: Timestamp?) {
+    init(log: EventLog, hasStore: Bool, since: Timestamp?) {
         self.log = log
-        self.store = store
+        self.hasStore = hasStore
         self.since = since
         earlierSequence = log.lastSequence
         for event in log.recentEvents(since: 0, limit: .max) where !event.isDropped {
@@ -62,38 +61,41 @@ struct ClusterJournal {
         }
     }
 
-    /// - Returns: The journal, and what availability must read of its earlier runs.
-    static func open(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ links: ServiceLinks) throws -> (
-        journal: ClusterJournal, past: EarlierEvents
-    ) {
+    /// - Returns: The journal, its state store, and what availability must read of its earlier runs.
+    static func open(
+        _ configuration: ServiceConfiguration, hasOwnPast: Bool, driver: StoreWriter.Driver,
+        _ surroundings: Surroundings
+    ) throws -> (journal: ClusterJournal, store: StoreWriter?, past: EarlierEvents) {
         var own = configuration
         own.state = configuration.state.map { "\($0)/cluster" }
-        let recovered = try RecoveredState(of: own, clocks: links.clocks, logger: links.logger)
+        let recovered = try RecoveredState(
+            of: own, clocks: surroundings.clocks, driver: driver, logger: surroundings.logger)
         let file = own.state.map { DurableFile(path: "\($0)/since", layout: .text) }
         var time = (try? file?.read()).flatMap { Int64(String(decoding: $0, as: UTF8.self).trimmedSetting) }
         if time == nil {
-            let start = hasOwnPast ? links.clocks.wall() : 0
+            let start = hasOwnPast ? surroundings.clocks.wall() : 0
             try? file?.write(Array("\(start)\n".utf8))
             time = start
         }
         let since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
         let log = try recovered.restoringLog(of: own)()
-        return (ClusterJournal(log: log, store: recovered.store, since: since), recovered.earlierEvents(in: log))
+        let journal = ClusterJournal(log: log, hasStore: recovered.store != nil, since: since)
+        return (journal, recovered.store, recovered.earlierEvents(in: log))
     }
 
-    mutating func apply(_ input: JournalInput, to availability: AvailabilityLink, time: Timestamp) {
+    mutating func apply(_ input: JournalInput, time: Timestamp) {
         switch input {
-        case .past(let event): add(past: event, to: availability)
+        case .past(let event): add(past: event)
         case .incompletePast: isPastComplete = false
         case .events(let events):
             for event in events
             where held == nil || event.kind == .transition || event.isAboutPause || PresentLife(event) != nil {
-                append(missedNotice(before: event, at: time) ?? event, to: availability)
+                append(missedNotice(before: event, at: time) ?? event)
             }
         case .awayLevels(let all):
             for (node, levels) in all {
                 let count = levels > 0 ? max(levels, log.away.levels(of: node)) : 0
-                if let notice = log.notice(ofAwayLevels: count, of: node, at: time) { append(notice, to: availability) }
+                if let notice = log.notice(ofAwayLevels: count, of: node, at: time) { append(notice) }
             }
         case .stateComplete(let nodes):
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
@@ -103,14 +105,13 @@ struct ClusterJournal {
                     continue
                 }
                 append(
-                    .transition(TransitionMessage(forgetting: node, level: level, cause: nil, at: time)),
-                    to: availability)
+                    .transition(TransitionMessage(forgetting: node, level: level, cause: nil, at: time)))
             }
         case .listening(let start):
             for notice in held.take() ?? [] {
                 guard let common = isPastComplete ? limitingAbsence(in: notice, to: start) : notice else { continue }
                 if common.place.at != notice.place.at { downtimeOfCluster = common }
-                append(.notice(common), to: availability)
+                append(.notice(common))
             }
         }
     }
@@ -137,7 +138,7 @@ struct ClusterJournal {
         return isLastOfThisRun || time > last.at
     }
 
-    private mutating func add(past event: EventMessage, to availability: AvailabilityLink) {
+    private mutating func add(past event: EventMessage) {
         guard isNews(event) else { return }
         if let id = event.closedIncident?.id, !missedEnds.insert(id).inserted { return }
         let last = log.lastTransition(on: event.topic)
@@ -154,12 +155,12 @@ struct ClusterJournal {
             earlier.labels = change.labels
             earlier.place.at = start
             earlier.explanation = "The cluster trusted the node before this log began."
-            append(.transition(earlier), to: availability)
+            append(.transition(earlier))
         }
-        append(event, to: availability)
+        append(event)
     }
 
-    mutating func add(own event: EventMessage, to availability: AvailabilityLink) {
+    mutating func add(own event: EventMessage) {
         guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold
         else { return }
         switch notice.meaning {
@@ -170,7 +171,7 @@ struct ClusterJournal {
         default: break
         }
         if let id = event.closedIncident?.id, missedEnds.remove(id) != nil { return }
-        guard held?.count ?? .max < Self.maxHeldNotices else { return append(event, to: availability) }
+        guard held?.count ?? .max < Self.maxHeldNotices else { return append(event) }
         held?.append(notice)
     }
 
@@ -191,7 +192,7 @@ struct ClusterJournal {
         return notice
     }
 
-    private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
+    private mutating func append(_ event: EventMessage) {
         guard pauses.admits(event) else { return }
         // A detector that was away passes on labels that the cluster has already.
         if event.meaning == .relabelled, !event.labels.isEmpty, event.node.map({ log.labels[$0] }) == event.labels {
@@ -206,22 +207,16 @@ struct ClusterJournal {
         }
         event.place = log.nextPlace(on: event.topic, at: max(event.place.at, since ?? event.place.at))
         let stored = StoredEvent(event)
-        if store != nil, let change = log.change(by: event) { unstoredChanges.append(change) }
-        unstored.append(log.append(stored, of: event))
-        availability.add(AvailabilityEvent(event, json: stored.json))
-        if unstored.count >= 256 { persist() }
+        if commits.last?.events.count ?? .max >= StoreCommit.maxEvents { commits.append(StoreCommit()) }
+        if hasStore, let change = log.change(by: event) { commits[commits.count - 1].changes.append(change) }
+        commits[commits.count - 1].events.append(log.append(stored, of: event))
+        availability.append(AvailabilityEvent(event, json: stored.json))
     }
 
-    mutating func persist() {
-        if !unstored.isEmpty { store?.append(unstored, with: unstoredChanges) }
-        unstored = []
-        unstoredChanges = []
-    }
-
-    /// - Parameter isTimeUp: True once a second.
-    mutating func answerSubscribers(isTimeUp: Bool) {
-        subscribers.answer(from: log, isTimeUp: isTimeUp)
-        if isTimeUp, store?.loss != nil { _ = store?.resume(with: log) }
+    mutating func dequeue(into effects: inout Feed.Effects) {
+        effects.commitsOfJournal += exchange(&commits, with: [])
+        effects.availability += exchange(&availability, with: [])
+        if let notice = downtimeOfCluster.take() { effects.mail.cluster.append(.downtime(notice)) }
     }
 
     func requireVerdicts() throws(ControlError) {
@@ -230,25 +225,14 @@ struct ClusterJournal {
         }
     }
 
-    /// - Precondition: The query has the prefix of the cluster.
-    mutating func answer(_ query: EventQuery, _ received: ReceivedRequest) throws(ControlError) {
-        try requireVerdicts()
-        var query = query
-        query.prefix = String(query.prefix.trimmingPrefix(EventQuery.clusterPrefix))
-        guard query.selection != .news else {
-            return try subscribers.add(query, rights: received.sender?.rights, sink: received.sink)
-        }
-        received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
-    }
-
     /// Makes a page of the history, which begins in the detector's own log.
-    func history(_ request: HistoryRequest, after own: EventLog, _ ownStore: StoreWriter?)
+    func history(_ request: HistoryRequest, after own: EventLog, _ stores: FeedStores)
         -> @Sendable () -> HistoryPage
     {
-        guard let since, request.from < since else { return HistoryPage.maker(for: request, log, store) }
+        guard let since, request.from < since else { return HistoryPage.maker(for: request, log, stores.ofJournal) }
         var earlier = request
         earlier.to = min(request.to, since)
-        let page = HistoryPage.maker(for: earlier, own, ownStore)
+        let page = HistoryPage.maker(for: earlier, own, stores.own)
         return { request.to > since ? page().continuing(at: since) : page() }
     }
 }

@@ -25,7 +25,7 @@ struct Adoption {
     let now: Instant
     /// The caller gives each node its pause, publishes the tunings, and persists the jobs.
     private(set) var hasChangedPauses = false
-    private(set) var tunings: [EventPublisherInput] = []
+    private(set) var tunings: [Feed.Input] = []
     private(set) var jobs: [NodeKey] = []
 
     init(at now: Instant) { self.now = now }

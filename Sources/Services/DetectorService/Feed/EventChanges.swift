@@ -7,7 +7,7 @@ struct EventChanges {
     /// The highest life of a forgotten node that is stored.
     private var formerLife: UInt32 = 0
 
-    mutating func changes(after event: Event, in clocks: ServiceClocks) -> [StoreChange] {
+    mutating func changes(after event: Event, at time: ServiceTime) -> [StoreChange] {
         switch event {
         case .transition(let transition) where transition.to == .forgotten:
             guard transition.life > formerLife else { return [] }
@@ -32,7 +32,7 @@ struct EventChanges {
                 ]
             }
             guard notice.code == .paused, let node = notice.node, let pause = notice.pause else { return [] }
-            return [.pause(StoredPause(pause, of: node, notice.key, in: clocks))]
+            return [.pause(StoredPause(pause, of: node, notice.key, at: time))]
         default: return []
         }
     }

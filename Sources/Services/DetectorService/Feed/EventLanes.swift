@@ -37,7 +37,7 @@ struct EventLanes {
     }
     private enum Entry {
         case event(Place)
-        indirect case input(EventPublisherInput.Numbered)
+        indirect case input(Feed.Input.Numbered)
     }
     private struct Lane<Element> {
         private var elements = Deque<Element>()
@@ -65,7 +65,7 @@ struct EventLanes {
     }
     enum Element {
         case event(PendingEvent)
-        case other(EventPublisherInput.Numbered)
+        case other(Feed.Input.Numbered)
     }
     /// First verdicts keep their place while fewer verdicts wait: these take some hundredths of a second.
     static let maxInOrder = 1000
@@ -75,11 +75,12 @@ struct EventLanes {
     /// Position of each node's last one in `firstVerdicts`.
     private var lastFirstVerdicts: [NodeIdentity: Int] = [:]
     private var others = Lane<Entry>()
-    private var replies = Lane<(verdicts: Int, firstVerdicts: Int, others: Int, reply: EventPublisherInput.Answered)>()
+    private var replies = Lane<(verdicts: Int, firstVerdicts: Int, others: Int, reply: Feed.Input.Answered)>()
 
     var count: Int { verdicts.count + firstVerdicts.count + others.count + replies.count }
     var replyCount: Int { replies.count }
     var isEmpty: Bool { count == 0 }
+    var hasEvents: Bool { count > replyCount }
     /// When the oldest of the verdicts was decided that others overtake.
     var overtakenSince: Instant? { firstVerdicts.first?.place.batch.content.decided }
 
@@ -115,7 +116,7 @@ struct EventLanes {
         verdicts.append(.event(firstVerdicts[position].place))
     }
 
-    mutating func append(_ input: EventPublisherInput.Numbered) {
+    mutating func append(_ input: Feed.Input.Numbered) {
         let node: NodeIdentity
         switch input {
         case .notice(.node(let notice), _) where notice.change == .relabelled || notice.change == .forgotten:
@@ -128,7 +129,7 @@ struct EventLanes {
         verdicts.append(.input(input))
     }
 
-    mutating func append(_ input: EventPublisherInput.Answered) {
+    mutating func append(_ input: Feed.Input.Answered) {
         replies.append((verdicts.added, firstVerdicts.added, others.added, input))
     }
 
@@ -167,7 +168,7 @@ struct EventLanes {
     }
 
     /// The next reply, if everything that came before it was returned by `next`.
-    mutating func nextReply() -> EventPublisherInput.Answered? {
+    mutating func nextReply() -> Feed.Input.Answered? {
         guard let first = replies.first, first.verdicts <= verdicts.removed,
             first.firstVerdicts <= firstVerdicts.removed, first.others <= others.removed
         else { return nil }

@@ -1,17 +1,53 @@
 import PhiAccrual
+import PhiEvents
+import PhiNotifications
 import PhiRequests
 
-/// What only the event publisher knows. It lends this to answers that need it; one that kept it would make the next event copy the log.
+/// What answers need to know of the rest of the service. Asking costs time in proportion to the alerts.
+protocol ServiceFacts {
+    var health: ServiceHealth { get }
+    var alerting: Alerting.View { get }
+
+    /// The open incidents, each with the receivers that get it.
+    func addingReceipts(to incidents: [Incident]) -> [Incident]
+    /// Adds what only the sockets and files of the service know.
+    func complete(_ status: inout StatusAnswer)
+}
+
+/// What only the feed knows. It lends this to answers that need it; one that kept it would make the next event copy the log.
 struct FeedState: ~Copyable {
     let log: EventLog
     /// That of the cluster, if the detector is in one.
     let verdicts: EventLog
     let levels: [Level]
     let mistakes: MistakeCount
-    let incidents: OpenIncidents
-    let downNodes: DownNodes
-    /// Asking costs time in proportion to the alerts, so only an overview does it.
-    let sources: ProblemSources
+    let started: Instant
+    let service: any ServiceFacts
+
+    func describe(_ status: DetectorStatus) -> StatusAnswer {
+        let health = service.health
+        let issues = health.issues + status.issues
+        var answer = StatusAnswer(
+            epoch: log.epoch, sequence: log.lastSequence, uptimeSeconds: (health.now - started).nanoseconds.seconds,
+            levels: status.levelPolicies, nodes: status.nodes, heartbeats: status.heartbeats,
+            malformed: status.malformed, timestampUncertaintySeconds: status.timestampUncertaintySeconds,
+            endpoints: [:], limits: health.limits, holds: health.detection.holds, overrides: status.policies.overrides,
+            gossip: status.gossip, cluster: health.cluster)
+        answer.openIncidents = health.alerting.open?.count
+        answer.receivers = health.receivers.isEmpty ? nil : health.receivers
+        answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
+        answer.alertPauses = status.alertPauses.isEmpty ? nil : status.alertPauses
+        answer.problems = health.problems
+        answer.silentCarriers = health.detection.silentCarriers
+        let advice = issues.advice
+        answer.advice = advice.isEmpty ? nil : advice
+        for (index, limit) in health.limits.enumerated() {
+            let kind = ServiceLimit(rawValue: limit.name)?.healthKind
+            answer.limits?[index].unwatched = issues.first { $0.kind == kind }?.sentence
+        }
+        service.complete(&answer)
+        return answer
+    }
 
     func complete(_ node: inout NodesAnswer.Node) {
         verdicts.complete(&node, levels: levels)
@@ -23,7 +59,7 @@ struct FeedState: ~Copyable {
             answer.levels[index].since = answer.node.levels[answer.levels[index].name]?.since
         }
         answer.verdicts = verdicts.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
-        answer.alert = downNodes.outlook(of: identity, explainedBy: answer)
+        answer.alert = service.alerting.outlook(of: identity, explainedBy: answer)
         guard answer.failure == nil, answer.job == nil else { return }
         // A program that has died does not repeat its reason after a restart of the detector.
         for case .transition(let change) in answer.verdicts where change.level == answer.levels.first?.name {

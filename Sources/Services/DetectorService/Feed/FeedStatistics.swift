@@ -3,7 +3,6 @@ import PhiAccrual
 import PhiEvaluation
 import PhiEvents
 import PhiRequests
-import Synchronization
 
 /// What the event publisher counted since the service started, and its present condition.
 package struct FeedStatistics: Sendable {
@@ -33,15 +32,9 @@ package struct FeedStatistics: Sendable {
     package var store: Store?
 }
 
-/// The statistics of the event publisher for other threads, which must not wait for it.
-final class FeedReport: Sendable {
-    let statistics: Mutex<FeedStatistics>
-    init(levels: Int) { statistics = Mutex(FeedStatistics(levels: Array(repeating: .init(), count: levels))) }
-}
-
-/// Keeps a `FeedReport` up to date, on the thread of the event publisher.
+/// Keeps the statistics of the feed up to date.
 struct FeedCounter {
-    private let report: FeedReport
+    private(set) var statistics: FeedStatistics
     private var endings: [SuspicionEndings]
     /// The instants of transitions that are not published yet.
     private var unpublished: [Instant] = []
@@ -50,37 +43,38 @@ struct FeedCounter {
     /// At most a second old.
     var recentMistakes: MistakeCount { lastDay.count }
 
-    init(_ report: FeedReport, at now: Instant) {
-        (self.report, lastDay) = (report, MistakeWindow(at: now))
-        let levels = report.statistics.withLock(\.levels.count)
+    init(levels: Int, at now: Instant) {
+        statistics = FeedStatistics(levels: Array(repeating: .init(), count: levels))
+        lastDay = MistakeWindow(at: now)
         endings = (0..<levels).map { SuspicionEndings(level: $0, of: levels) }
     }
 
     mutating func count(_ event: Event) {
-        for level in endings.indices { endings[level].apply(event) }
-        if case .transition(let change) = event { unpublished.append(change.at) }
-        report.statistics.withLock { [endings] in
-            if case .notice(let notice) = event, notice.code == .restarted { $0.restarts += 1 }
-            if case .transition(let change) = event { $0.levels[change.level].transitions[change.to, default: 0] += 1 }
-            for level in endings.indices { $0.levels[level].suspicions = endings[level].counts }
+        for level in endings.indices {
+            endings[level].apply(event)
+            statistics.levels[level].suspicions = endings[level].counts
         }
+        if case .notice(let notice) = event, notice.code == .restarted { statistics.restarts += 1 }
+        guard case .transition(let change) = event else { return }
+        unpublished.append(change.at)
+        statistics.levels[change.level].transitions[change.to, default: 0] += 1
     }
 
-    func count(_ notice: ServiceNotice) {
+    mutating func count(_ notice: ServiceNotice) {
         guard case .observed(.paused(let time)) = notice else { return }
-        report.statistics.withLock { ($0.pauses, $0.pausedTime) = ($0.pauses + 1, $0.pausedTime + time) }
+        statistics.pauses += 1
+        statistics.pausedTime += time
     }
 
     mutating func published(at now: Instant) {
-        report.statistics.withLock { [unpublished] in
-            for instant in unpublished { $0.lag.add((now - instant).nanoseconds) }
-        }
+        for instant in unpublished { statistics.lag.add((now - instant).nanoseconds) }
         unpublished.removeAll(keepingCapacity: true)
     }
 
-    mutating func note(pending: Int, verdicts: [Verdict: Int], store: FeedStatistics.Store?, at now: Instant) {
+    mutating func note(pending: Int, verdicts: [Verdict: Int], at now: Instant) {
         lastDay.note(total: endings[0].counts, at: now)
-        report.statistics.withLock { ($0.pending, $0.verdicts, $0.store) = (pending, verdicts, store) }
+        statistics.pending = pending
+        statistics.verdicts = verdicts
     }
 }
 

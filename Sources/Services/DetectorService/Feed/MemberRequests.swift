@@ -29,6 +29,7 @@ struct MemberRequests {
     /// Nil outside a cluster.
     var scope: VerdictScope?
     private var heldPausedGroups: [String] = []
+    private var replies: [Reply] = []
 
     init(levels: [String]) { self.levels = levels }
 
@@ -40,11 +41,14 @@ struct MemberRequests {
         if let rest = answer(request, from: log, mayWait: true) { waiting.append(rest) }
     }
 
+    mutating func dequeueReplies() -> [Reply] { replies.isEmpty ? [] : exchange(&replies, with: []) }
+
     /// Answers the requests for which the log has new events.
     mutating func answer(from log: EventLog) {
         guard exchange(&examinedThrough, with: log.lastSequence) != log.lastSequence else { return }
         let prompt = waiting.prefix(Self.maxPrompt)
-        waiting = prompt.compactMap { answer($0, from: log, mayWait: true) } + waiting[prompt.endIndex...]
+        let rest = prompt.compactMap { answer($0, from: log, mayWait: true) }
+        waiting = rest + waiting[prompt.endIndex...]
     }
 
     /// Call it once a second. Counting the calls leaves out the time in which the process was stopped.
@@ -78,7 +82,7 @@ struct MemberRequests {
     }
 
     /// - Returns: The request if it has to wait.
-    private func answer(_ request: Request, from log: EventLog, mayWait: Bool) -> Request? {
+    private mutating func answer(_ request: Request, from log: EventLog, mayWait: Bool) -> Request? {
         let query = request.query
         let news =
             query.epoch == log.epoch
@@ -101,7 +105,7 @@ struct MemberRequests {
             header.more = state.more
             header.cursor = state.more ? Int(clamping: state.through) : nil
         }
-        Reply(content: .answer { [header, events] in try Self.json(header, events) }, sink: request.sink).deliver()
+        replies.append(Reply(header.json(withEvents: events.lazy.map(\.json)), to: request.sink))
         return nil
     }
 
@@ -119,16 +123,5 @@ struct MemberRequests {
             header.stale = "Many nodes fell silent at once, so the detector holds its suspicions."
         }
         return header
-    }
-
-    private static func json(_ header: MembersPage.Header, _ events: [StoredEvent]) throws -> [UInt8] {
-        var json = Array(try WireJSON.encode(header).dropLast())
-        json += #","events":["#.utf8
-        for (index, event) in events.enumerated() {
-            if index > 0 { json.append(UInt8(ascii: ",")) }
-            json += event.json
-        }
-        json += "]}".utf8
-        return json
     }
 }

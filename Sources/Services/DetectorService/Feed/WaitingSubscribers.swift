@@ -16,23 +16,33 @@ struct WaitingSubscribers {
         let sink: ReplySink
     }
     private var requests: [Request] = []
+    /// Whether a request has come since the last `answer`.
+    private(set) var hasNewRequests = false
 
     mutating func add(_ query: EventQuery, rights: Rights?, sink: ReplySink) throws(ControlError) {
         guard requests.count < Self.capacity else { throw .tooManyRequests }
         requests.append(Request(query: query, prefixes: query.prefixes(visibleWith: rights), sink: sink))
+        hasNewRequests = true
     }
 
     /// Answers the requests for which the log has a wanted event.
     /// - Parameter isTimeUp: Whether to answer the other requests too.
-    mutating func answer(from log: EventLog, isTimeUp: Bool) {
+    mutating func answer(from log: EventLog, isTimeUp: Bool) -> [Reply] {
+        hasNewRequests = false
+        var replies: [Reply] = []
         for var request in exchange(&requests, with: []) {
             do {
                 let page = try log.page(request.query, request.prefixes)
                 request.query.since = page.through
-                if page.more || isTimeUp { request.sink.put(.success(page.json)) } else { requests.append(request) }
+                if page.more || isTimeUp {
+                    replies.append(Reply(page.json, to: request.sink))
+                } else {
+                    requests.append(request)
+                }
             } catch {
-                request.sink.put(.failure(error))
+                replies.append(Reply(error, to: request.sink))
             }
         }
+        return replies
     }
 }

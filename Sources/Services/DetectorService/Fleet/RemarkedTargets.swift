@@ -1,15 +1,6 @@
 import PhiAccrual
 import PhiEvents
-
-/// What people are told about the remarks of probers.
-struct ProbeWarnings: Hashable, Sendable {
-    /// Sentences about targets that may be down although their probes succeed.
-    var doubts: [String] = []
-    /// What a person could change in the list of targets.
-    var advice: [String] = []
-    /// The summary of the incident about DNS; nil while all probers can resolve names.
-    var dnsOutage: String?
-}
+import PhiRequests
 
 /// The targets about which their probers have remarks.
 struct RemarkedTargets: Sendable {
@@ -22,6 +13,7 @@ struct RemarkedTargets: Sendable {
     private var hasChanged = false
     private var nextExpiry = Instant(nanoseconds: .min)
 
+    static let kinds: [HealthIssue.Kind] = [.oldAddress, .unnamedURLs, .dns]
     private static let minLifetime = Duration.seconds(300)
     private static let lifetimeInPeriods = 3
     private static let maxNamed = 5
@@ -52,23 +44,24 @@ struct RemarkedTargets: Sendable {
     }
 
     /// Nil if nothing has changed since the last call.
-    mutating func dequeueWarnings(at now: Instant) -> ProbeWarnings? {
+    mutating func dequeueIssues(at now: Instant) -> [HealthIssue]? {
         guard hasChanged || !entries.isEmpty && now >= nextExpiry else { return nil }
         entries = entries.filter { now < $0.value.end }
         hasChanged = false
         nextExpiry = now + .seconds(30)
-        var warnings = ProbeWarnings()
+        var issues: [HealthIssue] = []
         if let names = list(where: { $0.dns == .oldAddress }) {
-            warnings.doubts.append("DNS gives no address for \(names): the old addresses are probed for a minute")
+            issues.add(.oldAddress, "DNS gives no address for \(names): the old addresses are probed for a minute")
         }
         if let names = list(where: \.sharesHost) {
-            warnings.advice.append(
+            issues.add(
+                .unnamedURLs,
                 "URLs that share a host and port have default names: \(names). Give each a name with 'node'")
         }
-        warnings.dnsOutage = list { $0.dns == .outage }.map {
-            "DNS resolves no name for the prober, so it goes on with the old addresses of \($0)"
+        if let names = list(where: { $0.dns == .outage }) {
+            issues.add(.dns, "DNS resolves no name for the prober, so it goes on with the old addresses of \(names)")
         }
-        return warnings
+        return issues
     }
 
     /// Nil if no target has such a remark.

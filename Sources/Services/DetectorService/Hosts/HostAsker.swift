@@ -41,7 +41,8 @@ struct HostAsker {
     private(set) var due: Instant?
 
     /// Begins the inquiries that these events call for.
-    mutating func note(_ events: [Event], connections: Connections, at now: Instant) {
+    mutating func note(_ events: [Event], in detection: borrowing Detection, at now: Instant) {
+        let connections = detection.connections
         for event in events where entries.count < Self.maxConnections {
             switch event {
             case .transition(let change) where change.isSuspicionForSilence:
@@ -49,7 +50,7 @@ struct HostAsker {
                 guard let id = connections.connection(of: key), !connections.carriers.contains(id) else { continue }
                 add(Question(subject: .node(change.node), key: key, askedAt: now), about: id)
             case .carrier(let change) where change.isSilent:
-                guard let id = connections.connection(of: change.carrier) else { continue }
+                guard let id = connections.connection(of: change.carrier, in: detection.fleet) else { continue }
                 add(Question(subject: .carrier(change.carrier), key: nil, askedAt: now), about: id)
             default: break
             }
@@ -71,25 +72,24 @@ struct HostAsker {
         due = min(due ?? .never, now + Self.delay)
     }
 
-    /// Looks at the connections that are due, and leaves the answers in the fleet for `phi explain`.
+    /// Looks at the connections that are due.
     ///
-    /// - Parameter connections: It must have all closings that libzmq had reported when this turn began.
-    /// - Returns: The notices to publish.
-    mutating func proceed(connections: Connections, in fleet: inout WatchedFleet, at now: Instant) -> [HostNotice] {
-        var notices: [HostNotice] = []
+    /// - Parameter detection: It must have all closings that libzmq had reported when this turn began.
+    /// - Returns: What machines have answered.
+    mutating func proceed(in detection: borrowing Detection, at now: Instant) -> [Detection.Input] {
+        let connections = detection.connections
+        var found: [Detection.Input] = []
         for (id, former) in entries where former.due <= now {
             var entry = former
-            entry.questions.removeAll { !Self.isOpen($0, at: id, connections, in: &fleet, at: now) }
+            entry.questions.removeAll { !Self.isOpen($0, at: id, connections, in: detection.fleet, at: now) }
             let step = entry.inquiry.look(entry.connection.read(), isWanted: !entry.questions.isEmpty, at: now)
             if let options = step.options { entry.connection.apply(options) }
             if let answers = step.answers {
                 for question in entry.questions where answers || !question.wasToldOfSilence {
                     let isShared = question.key.map { !connections.hasOwnConnection($0) } ?? false
-                    var notice = HostNotice(
+                    let notice = HostNotice(
                         about: question.subject, address: entry.connection.peer, answers: answers, isShared: isShared)
-                    notice.labels = notice.node.map { fleet.labels[$0] } ?? [:]
-                    fleet.hosts.note(notice, carrying: connections.nodes(at: id), in: fleet.recorded.detector, at: now)
-                    notices.append(notice)
+                    found.append(.host(notice, carrying: connections.nodes(at: id)))
                 }
                 // A silent machine may still answer later.
                 for index in entry.questions.indices { entry.questions[index].wasToldOfSilence = true }
@@ -98,16 +98,17 @@ struct HostAsker {
             entries[id] = entry.due > now ? entry : nil
         }
         due = entries.values.lazy.map(\.due).min()
-        return notices
+        return found
     }
 
     /// Whether the subject is still in the same silence, on the same connection.
     private static func isOpen(
-        _ question: Question, at id: ConnectionID, _ connections: Connections, in fleet: inout WatchedFleet,
+        _ question: Question, at id: ConnectionID, _ connections: Connections, in fleet: borrowing WatchedFleet,
         at now: Instant
     ) -> Bool {
         if case .carrier(let carrier) = question.subject {
-            return fleet.detector.silentCarriers.contains(carrier) && connections.connection(of: carrier) == id
+            guard fleet.detector.silentCarriers.contains(carrier) else { return false }
+            return connections.connection(of: carrier, in: fleet) == id
         }
         guard let key = question.key, connections.isKnown(key, at: id),
             let status = fleet.detector.status(of: key, at: now)
@@ -125,16 +126,8 @@ extension Transition {
 }
 
 extension Connections {
-    /// Nil if the carrier has no open connection, or if it is not clear which one it has.
-    fileprivate func connection(of carrier: Carrier) -> ConnectionID? {
-        let exact = carriers.connections(declaredAs: carrier)
-        guard exact.isEmpty else { return exact.count == 1 ? exact[0] : nil }
-        // The detector tells carriers with one name apart by adding a node, as in `at 10.0.0.5 (for db/db-1 and others)`.
-        let suffix = " and others)"
-        guard carrier.name.hasSuffix(suffix), let mark = carrier.name.ranges(of: " (for ").last,
-            let node = try? NodeIdentity(writtenAs: String(carrier.name[mark.upperBound...].dropLast(suffix.count))),
-            let id = connection(of: NodeKey(of: node))
-        else { return nil }
-        return carriers.contains(id) ? id : nil
+    /// Nil if the carrier has no open connection.
+    fileprivate func connection(of carrier: Carrier, in fleet: borrowing WatchedFleet) -> ConnectionID? {
+        fleet.detector.inspector.connection(of: carrier).flatMap(carriers.connection(numbered:))
     }
 }

@@ -1,33 +1,19 @@
 import PhiConfiguration
 import PhiNotifications
-import Synchronization
+import PhiRequests
 
 /// Says which installation a detector's alerts come from.
-final class AlertOrigin: Sendable {
+struct AlertOrigin: Sendable {
     /// The scope of alerts unless the configuration names one, or the detector is in a cluster.
-    private let ownScope: String
-    private let agent: String?
+    let ownScope: String
+    var agent: String?
     /// Where the detector serves the live page.
-    private let httpAddress: String?
-    private let cluster: ClusterLink?
-    let configuration: Mutex<ServiceConfiguration>
-
-    init(
-        _ configuration: ServiceConfiguration, ownScope: String, agent: String?, httpAddress: String?,
-        cluster: ClusterLink?
-    ) {
-        self.configuration = Mutex(configuration)
-        self.ownScope = ownScope
-        self.agent = agent
-        self.httpAddress = httpAddress
-        self.cluster = cluster
-    }
+    var httpAddress: String?
 
     /// Shards often share one configuration file, so a name from the file gets the shard too.
-    var present: Origin {
-        let configuration = configuration.withLock { $0 }
+    func present(under configuration: ServiceConfiguration, in cluster: ClusterStatus?) -> Origin {
         let shard = configuration.shard
-        let ofCluster = (cluster?.status).map { AlertScope.ofCluster($0.name, id: $0.id ?? "") }
+        let ofCluster = cluster.map { AlertScope.ofCluster($0.name, id: $0.id ?? "") }
         let name = configuration.incidents.scope ?? ofCluster ?? ownScope
         let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
         var origin = configuration.externalURL.origin(scope: scope, servingAt: httpAddress)

@@ -31,9 +31,8 @@ struct CarrierReports {
 
     func contains(_ id: ConnectionID) -> Bool { known[id] != nil }
 
-    func connections(declaredAs carrier: Carrier) -> [ConnectionID] {
-        known.filter { $0.value.connection.carrier == carrier }.map(\.key)
-    }
+    /// - Parameter number: The `id` of a `CarrierConnection`.
+    func connection(numbered number: UInt64) -> ConnectionID? { known.first { $0.value.connection.id == number }?.key }
 
     /// A connection has declared itself a carrier.
     /// - Parameter since: When its first node or job was heard.

@@ -1,9 +1,8 @@
 import PhiAccrual
 import PhiEvents
 import PhiReceivingService
-import PhiZeroMQ
 
-/// Reads from frames and sockets which connection each node uses, and tells the detector of carriers and of closed connections.
+/// Reads from frames which connection each node uses, and tells the detector of carriers and of closed connections.
 struct ConnectionIntake {
     typealias ConnectionID = Connections.ConnectionID
 
@@ -11,29 +10,24 @@ struct ConnectionIntake {
     private static let ofAgent = ConnectionID(socket: 1, descriptor: -1)
 
     var table = Connections()
-    /// Whether the last update has left reports of connections unread.
-    private(set) var isBehind = false
-    private let links: ServiceLinks
     /// Whether the thread that sends within this process is a gossip agent. The detector's own prober is no carrier.
     private let hasAgent: Bool
-    private var refusalLog = RateLimitedLog<Int32>()
 
-    init(agent: NodeIdentity?, _ links: ServiceLinks) {
-        self.links = links
+    init(agent: NodeIdentity?, _ access: AccessControl) {
         hasAgent = agent != nil
-        table.carrier = { [access = links.access] sender in
+        table.carrier = { sender in
             if sender.address == nil, let agent { return Carrier(agent: agent) }
             return access.carrier(withKey: sender.key, at: sender.address)
         }
     }
 
-    private func connection(of message: borrowing Message, from socket: Int) -> ConnectionID? {
+    private func connection(of message: borrowing some IncomingFrame & ~Copyable, from socket: Int) -> ConnectionID? {
         guard let descriptor = message.sourceFileDescriptor else { return hasAgent ? Self.ofAgent : nil }
         return ConnectionID(socket: socket, descriptor: descriptor)
     }
 
     /// Any frame shows that its sender runs.
-    mutating func noteFrame(_ message: borrowing Message, from socket: Int) {
+    mutating func noteFrame(_ message: borrowing some IncomingFrame & ~Copyable, from socket: Int) {
         if let id = connection(of: message, from: socket) { table.carriers.noteFrame(at: id) }
     }
 
@@ -42,7 +36,8 @@ struct ConnectionIntake {
     /// - Parameter hasTarget: Whether the frame names the target of a probe. That is how a prober before version 0.9 declares itself.
     /// - Returns: Whether another process has sent it, through a connection that the node was not known to use.
     mutating func note(
-        _ key: NodeKey, namedIn message: borrowing Message, from socket: Int, hasKeys: Bool, hasTarget: Bool,
+        _ key: NodeKey, namedIn message: borrowing some IncomingFrame & ~Copyable, from socket: Int, hasKeys: Bool,
+        hasTarget: Bool,
         in fleet: inout WatchedFleet
     ) -> Bool {
         guard let id = connection(of: message, from: socket) else {
@@ -58,16 +53,18 @@ struct ConnectionIntake {
         return sender.address != nil
     }
 
-    mutating func note(pingOf job: NodeKey, in message: borrowing Message, at id: ConnectionID, hasKeys: Bool) {
+    mutating func note(
+        pingOf job: NodeKey, in message: borrowing some IncomingFrame & ~Copyable, at id: ConnectionID, hasKeys: Bool
+    ) {
         table.note(pingOf: job, at: id, from: Self.sender(of: message, at: id, hasKeys: hasKeys))
     }
 
-    private static func sender(of message: borrowing Message, at id: ConnectionID, hasKeys: Bool)
+    private static func sender(of message: borrowing some IncomingFrame & ~Copyable, at id: ConnectionID, hasKeys: Bool)
         -> Connections.Sender
     {
         guard id != ofAgent else { return Connections.Sender(isCarrier: true) }
         return Connections.Sender(
-            address: message.property("Peer-Address") ?? "localhost", key: hasKeys ? Peer(of: message)?.key : nil,
+            address: message.property("Peer-Address") ?? "localhost", key: hasKeys ? message.peer?.key : nil,
             isCarrier: message.property(CarrierDeclaration.property).flatMap(CarrierDeclaration.init) != nil)
     }
 
@@ -78,27 +75,11 @@ struct ConnectionIntake {
         table.carriers.note(key, at: nil)
     }
 
-    /// Reads which connections opened and closed. The detector is given a closed connection in the next turn, after
-    /// everything that was sent through it has been received.
-    mutating func update(
-        _ fleet: inout WatchedFleet, from sockets: inout HeartbeatSockets, isDrained: Bool, isReliable: Bool
-    ) throws(ZeroMQError) {
-        guard isBehind || table.awaitsUpdate || !sockets.areConnectionsQuiet else { return }
-        var changes: [Connections.Change] = []
-        // Bounded, so that heartbeats get their turn.
-        for _ in 0..<1000 {
-            let event = try sockets.connectionEvent()
-            isBehind = event != nil
-            guard let event else { break }
-            switch event {
-            case .changed(let change): changes.append(change)
-            case .failedHandshake: links.access.audit.refuseHandshakeWithoutKey()
-            case .refused(let code):
-                refusalLog.refused(
-                    for: code, at: links.now, alternative: "let nodes share connections", logger: links.logger)
-            }
-        }
-        let now = links.now
+    /// The detector is given a closed connection in the next turn, after everything that was sent through it has been received.
+    mutating func apply(
+        _ changes: [Connections.Change], to fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool,
+        at now: Instant
+    ) {
         let closed = table.update(after: changes, isDrained: isDrained, at: now) { fleet.detector.knows($0) }
         for report in table.carriers.dequeue(at: now, hasCarrier: { fleet.detector.hasCarrier($0) }) {
             fleet.apply(.carrier(report, at: now))

@@ -1,26 +1,21 @@
 import PhiAccrual
 import PhiConfiguration
-import PhiEventLoop
 import PhiEvents
 import PhiReceivingService
-import PhiZeroMQ
 
-/// Receives frames from the heartbeat sockets in batches, checks them and their senders, and follows the connections of nodes.
+/// Collects frames in batches, checks them and their senders, and follows the connections of nodes.
 struct HeartbeatIntake: ~Copyable {
     /// Heartbeats per reading of the clock: a reading costs as much as several cache misses.
     static var batch: Int { 256 }
     /// An estimate of what the loop keeps of a node, with a copy of the detector for `phi tune --what-if`.
     private static var bytesPerNode: Int { 2500 }
 
-    private let links: ServiceLinks
-    private var sockets: HeartbeatSockets
-    /// Whether to close the socket to which nodes connect, and to bind it anew.
-    private var mustReset = false
-    /// When the loop was last told that nodes cannot connect.
-    private var disconnectedAt: Instant
-    private var message = Message()
+    private let surroundings: Surroundings
+    /// Whether a carrier is silent, so that any frame of it is news.
+    private var awaitsCarriers = false
     /// Nil without keys.
     private var publishers: PublisherGate?
+    private let hasKeys: Bool
     private var refused = RefusedHeartbeats()
     private var present = HeartbeatBatch(capacity: Self.batch)
     private var pings = ReceivedPings()
@@ -29,45 +24,39 @@ struct HeartbeatIntake: ~Copyable {
     private var connections: ConnectionIntake
     private var movedNodes: MovedNodes
     /// Their descriptors, as of the last `noteUsage`.
-    private var largestConnections: [Int32] = []
-    private let queueReader: SystemQueueReader
+    private(set) var largestConnections: [Int32] = []
     private var newNodes: NewNodeGate
     /// The connections of the present batch's heartbeats, while new nodes are checked.
     private var sources: [Connections.ConnectionID?] = []
     /// The highest number of nodes so far.
     private var mostNodes = 0
-    /// Number of heartbeats without room for their node that `limits` knows of.
+    /// Number of heartbeats without room for their node that were noted.
     private var notedRefusals: Int64 = 0
-    /// Received in this turn, by descriptor, while this is counted.
-    private var received: [Int32: Int]?
+    private var limitNotes: [LimitLedger.Note] = []
+    /// The shards to receive, until that is ordered.
+    private var shards: Set<UInt8>?
     private var heartbeatsOfTurn = 0
     /// The nodes whose pings arrived since `dequeuePinged`.
     private var pinged: [NodeKey] = []
 
     init(
-        _ sockets: consuming HeartbeatSockets, newNodes: ServiceConfiguration.NewNodeRate?,
-        queueReader: SystemQueueReader, agent: NodeIdentity? = nil, movedNodes: MovedNodes = MovedNodes(),
-        _ links: ServiceLinks
+        newNodes: ServiceConfiguration.NewNodeRate?, agent: NodeIdentity?, movedNodes: MovedNodes,
+        _ surroundings: Surroundings
     ) {
-        self.sockets = sockets
-        self.links = links
-        self.queueReader = queueReader
-        self.newNodes = NewNodeGate(newNodes, at: links.now)
-        disconnectedAt = links.now
-        publishers = PublisherGate(links.access)
-        connections = ConnectionIntake(agent: agent, links)
+        self.surroundings = surroundings
+        self.newNodes = NewNodeGate(newNodes, at: surroundings.now)
+        publishers = PublisherGate(surroundings.access)
+        hasKeys = publishers != nil
+        connections = ConnectionIntake(agent: agent, surroundings.access)
         self.movedNodes = movedNodes
     }
 
-    var socketCount: Int { sockets.count }
-    /// Whether the last wait found nothing in a socket.
-    func isQuiet(socket index: Int) -> Bool { sockets.isQuiet(index) }
-    borrowing func add(to loop: inout EventLoop) { sockets.add(to: &loop) }
-
     /// Changes the shards that a cluster has assigned.
-    mutating func receiveOnly(_ shards: Set<UInt8>) {
-        // It fails only if the context was shut down, and then so does the next turn.
-        try? sockets.receiveOnly(shards)
+    mutating func receiveOnly(_ shards: Set<UInt8>) { self.shards = shards }
+
+    mutating func dequeueOrders(into effects: inout Detection.Effects) {
+        if shards != nil { effects.shards = shards.take() }
+        if !limitNotes.isEmpty { effects.limits += exchange(&limitNotes, with: []) }
     }
 
     /// The node has got labels from elsewhere, so its next announcement is news even if it equals the last one.
@@ -85,29 +74,22 @@ struct HeartbeatIntake: ~Copyable {
 
     // MARK: Heartbeats
 
-    /// - Returns: What waits in the system's queues of the largest connections.
-    mutating func beginTurn() -> [UnreadBytes] {
-        received = links.delivered.isCounting ? [:] : nil
-        return largestConnections.compactMap { descriptor in
-            queueReader.unreadBytes(descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
-        }
+    // Here and below, the fleet is not changed: `inout` saves a copy.
+    mutating func beginBatch(for fleet: inout WatchedFleet) {
+        publishers?.followRules()
+        awaitsCarriers = fleet.detector.hasStalledCarriers
     }
 
-    /// Receives the next batch from one of the sockets. Returns whether the socket had fewer messages than a batch.
-    mutating func receiveBatch(from index: Int, for fleet: inout WatchedFleet) throws(ZeroMQError) -> Bool {
-        let hasKeys = publishers?.followRules() != nil
-        let awaitsCarriers = fleet.detector.hasStalledCarriers
-        for _ in 0..<Self.batch {
-            guard let frame = try sockets.receive(from: index, into: &message) else { return true }
-            if received != nil { message.count(in: &received) }
-            if awaitsCarriers { connections.noteFrame(message, from: index) }
-            switch frame {
-            case .whole: read(from: index, hasKeys: hasKeys, for: &fleet)
-            case .first: malformed.dropped(for: .multipart, at: links.now, logger: links.logger)
-            case .skipped: break
-            }
+    @inline(__always) mutating func receive(
+        _ message: borrowing some IncomingFrame & ~Copyable, as part: FrameSkipper.Frame, from index: Int,
+        for fleet: inout WatchedFleet
+    ) {
+        if awaitsCarriers { connections.noteFrame(message, from: index) }
+        switch part {
+        case .whole: read(message, from: index, for: &fleet)
+        case .first: malformed.dropped(for: .multipart, at: surroundings.now, logger: surroundings.logger)
+        case .skipped: break
         }
-        return false
     }
 
     /// Adds a heartbeat that came by HTTP to the batch. For the limit on new nodes, all of these are one connection.
@@ -144,78 +126,80 @@ struct HeartbeatIntake: ~Copyable {
 
     /// After the last batch of the turn that began at `start`. Returns the number of its heartbeats.
     mutating func endTurn(since start: Instant, _ fleet: inout WatchedFleet) -> Int {
-        if let received { links.delivered.add(received) }
         for input in refused.dequeue(at: start) { fleet.apply(input) }
         return exchange(&heartbeatsOfTurn, with: 0)
     }
 
-    // Here and below, the fleet is not changed: `inout` saves a copy.
-    private mutating func read(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet) {
+    private mutating func read(
+        _ message: borrowing some IncomingFrame & ~Copyable, from index: Int, for fleet: inout WatchedFleet
+    ) {
         do throws(MalformedHeartbeat) {
-            // Accesses no other property: each access would count references, for every heartbeat.
             let (heartbeat, announces) = try message.withUnsafeBytes {
                 (bytes) throws(MalformedHeartbeat) in try HeartbeatFrame.decode(bytes)
             }
             if movedNodes.excludes(heartbeat.key) { return }
             if heartbeat.isPing, announces {
-                return try readPing(heartbeat, from: index, hasKeys: hasKeys, for: &fleet)
+                return try readPing(heartbeat, in: message, from: index, for: &fleet)
             }
-            let announcement = announces ? try announcement(of: heartbeat.key) : nil
-            if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) {
+            let announcement = announces ? try announcement(of: heartbeat.key, in: message) : nil
+            if hasKeys, !isAuthorized(message, for: heartbeat.key, announced: announcement?.identity, in: &fleet) {
                 return connections.noteFrame(message, from: index)
             }
             if heartbeat.isPing, passesToCluster(namelessPing: heartbeat, for: &fleet) { return }
             present.append(heartbeat)
-            if newNodes.isChecking { sources.append(source(at: index)) }
+            if newNodes.isChecking { sources.append(source(of: message, at: index)) }
             if heartbeat.isPing { pinged.append(heartbeat.key) }
             guard announces else { return }
-            noteConnection(of: heartbeat.key, from: index, hasKeys: hasKeys, in: &fleet)
+            noteConnection(of: heartbeat.key, in: message, from: index, in: &fleet)
             // A goodbye from an unknown node needs no slot.
             guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
             present.append(announcement, of: heartbeat)
         } catch {
-            if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
-            malformed.dropped(for: error, at: links.now, logger: links.logger)
+            if error == .unknownFlags, readSideFrame(message, from: index, for: &fleet) { return }
+            malformed.dropped(for: error, at: surroundings.now, logger: surroundings.logger)
         }
     }
 
-    /// The present message announces a node.
+    /// The message announces a node.
     private mutating func noteConnection(
-        of key: NodeKey, from index: Int, hasKeys: Bool, hasTarget: Bool = false, in fleet: inout WatchedFleet
+        of key: NodeKey, in message: borrowing some IncomingFrame & ~Copyable, from index: Int, hasTarget: Bool = false,
+        in fleet: inout WatchedFleet
     ) {
         let isNew = connections.note(
             key, namedIn: message, from: index, hasKeys: hasKeys, hasTarget: hasTarget, in: &fleet)
-        if isNew { noteIfWithoutKey(fleet.detector.identity(of: key)) }
+        if isNew { noteIfWithoutKey(fleet.detector.identity(of: key), message) }
     }
 
-    private func noteIfWithoutKey(_ node: NodeIdentity?) {
-        if let node, Peer(of: message) == nil { links.access.noteAdmissionWithoutKey(of: node) }
+    private func noteIfWithoutKey(_ node: NodeIdentity?, _ message: borrowing some IncomingFrame & ~Copyable) {
+        if let node, message.peer == nil { surroundings.access.noteAdmissionWithoutKey(of: node) }
     }
 
-    /// The connection of the present message.
-    private func source(at index: Int) -> Connections.ConnectionID? {
+    private func source(of message: borrowing some IncomingFrame & ~Copyable, at index: Int) -> Connections
+        .ConnectionID?
+    {
         message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) }
     }
 
     @inline(never) private mutating func readPing(
-        _ heartbeat: Heartbeat, from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet
+        _ heartbeat: Heartbeat, in message: borrowing some IncomingFrame & ~Copyable, from index: Int,
+        for fleet: inout WatchedFleet
     ) throws(MalformedHeartbeat) {
         let node = try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
             let tail = UnsafeRawBufferPointer(rebasing: frame[HeartbeatFrame.compactSize...])
             return try NodeAnnouncement(decoding: tail, key: heartbeat.key)
         }
-        if hasKeys, !isAuthorized(for: node.key, announced: node.identity, in: &fleet) { return }
-        noteIfWithoutKey(node.identity)
+        if hasKeys, !isAuthorized(message, for: node.key, announced: node.identity, in: &fleet) { return }
+        noteIfWithoutKey(node.identity, message)
         let reason =
             present.lastReason(of: node.identity)
-            ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)
+            ?? fleet.failures.text(beforeReportOf: node.identity, at: surroundings.now)
         let output = pings.takeOutput(of: node.key)
-        append(Ping(heartbeat, of: node, reason: reason, output: output), from: index, hasKeys: hasKeys)
+        append(Ping(heartbeat, of: node, reason: reason, output: output), in: message, from: index)
     }
 
     /// A job closes its own connection after each ping, so that closing is no evidence.
-    private mutating func append(_ ping: Ping, from index: Int, hasKeys: Bool) {
-        let id = source(at: index)
+    private mutating func append(_ ping: Ping, in message: borrowing some IncomingFrame & ~Copyable, from index: Int) {
+        let id = source(of: message, at: index)
         pings.append(ping, from: id)
         if let id { connections.note(pingOf: ping.node.key, in: message, at: id, hasKeys: hasKeys) }
     }
@@ -230,39 +214,45 @@ struct HeartbeatIntake: ~Copyable {
         return true
     }
 
-    /// - Returns: Whether the present message is a `SideFrame`.
-    private mutating func readSideFrame(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet)
+    /// - Returns: Whether the message is a `SideFrame`.
+    private mutating func readSideFrame(
+        _ message: borrowing some IncomingFrame & ~Copyable, from index: Int, for fleet: inout WatchedFleet
+    )
         -> Bool
     {
         guard let frame = message.withUnsafeBytes({ SideFrame(decoding: $0) }) else { return false }
         connections.noteFrame(message, from: index)
         if movedNodes.excludes(frame.node.key) { return true }
-        if hasKeys, !isAuthorized(for: frame.node.key, announced: frame.node.identity, in: &fleet) { return true }
+        if hasKeys, !isAuthorized(message, for: frame.node.key, announced: frame.node.identity, in: &fleet) {
+            return true
+        }
         switch frame.kind {
         case .jobOptions: pings.note(optionsIn: frame)
-        case .start: append(Ping(.started, of: frame.node, interval: frame.interval), from: index, hasKeys: hasKeys)
+        case .start: append(Ping(.started, of: frame.node, interval: frame.interval), in: message, from: index)
         case .reason:
             if let piece = frame.node.labels["output"] { pings.note(output: piece, of: frame.node.key) }
             guard let reason = FailureReason(frame) else { break }
             // A prober whose targets all hang sends nothing else.
             if reason.target != nil {
-                noteConnection(of: frame.node.key, from: index, hasKeys: hasKeys, hasTarget: true, in: &fleet)
+                noteConnection(of: frame.node.key, in: message, from: index, hasTarget: true, in: &fleet)
             }
-            if let heartbeat = fleet.acceptProvisionalHeartbeat(in: reason, at: links.now) {
+            if let heartbeat = fleet.acceptProvisionalHeartbeat(in: reason, at: surroundings.now) {
                 present.append(heartbeat)
-                if newNodes.isChecking { sources.append(source(at: index)) }
+                if newNodes.isChecking { sources.append(source(of: message, at: index)) }
             }
             // The batch gets a later time, and a reason counts only if it is no older than its node's last heartbeat.
             if present.heartbeats.contains(where: { $0.key == frame.node.key }) {
                 present.append(reason)
             } else {
-                fleet.note(reason, at: links.now)
+                fleet.note(reason, at: surroundings.now)
             }
         }
         return true
     }
 
-    private func announcement(of key: NodeKey) throws(MalformedHeartbeat) -> NodeAnnouncement? {
+    private func announcement(of key: NodeKey, in message: borrowing some IncomingFrame & ~Copyable)
+        throws(MalformedHeartbeat) -> NodeAnnouncement?
+    {
         try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
             try present.parseIfChanged(in: frame, of: key)
         }
@@ -290,24 +280,24 @@ struct HeartbeatIntake: ~Copyable {
             let isFromRelay = isRelay(source, in: &fleet)
             guard newNodes.admits(from: source, at: now, isRelay: { isFromRelay }) else {
                 fleet.unwatched.note(key, named: ping.node.identity, refusedBy: .newNodes, at: now)
-                return refuse(by: .newNodes, at: now)
+                return refuse(by: .newNodes)
             }
         }
         if fleet.isNews(inPing: ping.node) {
-            guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
+            guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes) }
             present.readNextAnnouncement(of: key)
         }
         fleet.receive(ping, sentAt: pending.sentAt, at: now)
         if frequentPings.isFirstTooFrequent(ping, at: now), fleet.detector.inspector.job(of: key, at: now) != nil {
-            links.logger.warning("\(FrequentPings.warning(about: ping.node.identity))")
+            surroundings.logger.warning("\(FrequentPings.warning(about: ping.node.identity))")
         }
         newNodes.began(isNew && !newNodes.isChecking ? 1 : 0, at: now)
         pinged.append(key)
         return isNew ? .registered : .accepted
     }
 
-    private func refuse(by limit: ServiceLimit, at now: Instant) -> PingOutcome {
-        links.limits.refused(by: limit, at: now)
+    private mutating func refuse(by limit: ServiceLimit) -> PingOutcome {
+        limitNotes.append(.refused(1, by: limit))
         return .refused(by: limit)
     }
 
@@ -320,24 +310,25 @@ struct HeartbeatIntake: ~Copyable {
     // MARK: Limits
 
     /// Notes how many nodes there are, heartbeats of new ones for which there was no room, and the largest connections.
-    mutating func noteUsage(of fleet: inout WatchedFleet, at now: Instant) {
+    mutating func noteUsage(of fleet: inout WatchedFleet, down: Set<NodeKey>, at now: Instant) {
         largestConnections = connections.table.largest
-        if movedNodes.update(down: links.downNodes.keys, in: &fleet, at: now) { receiveOnly(movedNodes.firstBytes) }
-        links.limits.note(.nodes, used: fleet.detector.nodeCount)
+        if movedNodes.update(down: down, in: &fleet, at: now) { receiveOnly(movedNodes.firstBytes) }
         // Places of forgotten nodes are used again, and not given back.
         mostNodes = max(mostNodes, fleet.detector.nodeCount)
-        links.limits.note(kept: mostNodes * Self.bytesPerNode + fleet.recorded.recentBytes, by: .detector)
+        let bytes = mostNodes * Self.bytesPerNode + fleet.recorded.recentBytes
+        limitNotes.append(.usage(nodes: fleet.detector.nodeCount, bytes: bytes))
         let refused = fleet.detector.heartbeatCounts[.tooManyNodes]
-        links.limits.refused(Int(refused - notedRefusals), by: .nodes, at: now)
+        limitNotes.append(.refused(Int(refused - notedRefusals), by: .nodes))
         notedRefusals = refused
     }
 
-    /// Whether the sender of the present message may publish for a node.
+    /// Whether the sender of the message may publish for a node.
     /// - Parameter announced: The name in the message, if the announcement has changed.
     @inline(__always) private mutating func isAuthorized(
-        for node: NodeKey, announced name: NodeIdentity?, in fleet: inout WatchedFleet
+        _ message: borrowing some IncomingFrame & ~Copyable, for node: NodeKey, announced name: NodeIdentity?,
+        in fleet: inout WatchedFleet
     ) -> Bool {
-        guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
+        guard let peer = message.peer else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
         let name = name ?? known ?? present.identity(of: node)
@@ -364,7 +355,7 @@ struct HeartbeatIntake: ~Copyable {
             }
         }
         swap(&gate, &newNodes)
-        links.limits.refused(present.heartbeats.count - kept.count, by: .newNodes, at: now)
+        limitNotes.append(.refused(present.heartbeats.count - kept.count, by: .newNodes))
         present.keep(kept) { !admitted.contains($0) && !fleet.detector.knows($0) }
         sources.removeAll(keepingCapacity: true)
     }
@@ -381,33 +372,13 @@ struct HeartbeatIntake: ~Copyable {
     /// Whether a connection has closed that the detector does not know of yet.
     var hasClosedConnections: Bool { connections.table.hasClosed }
     var connectionTable: Connections { connections.table }
-    /// Whether the table has all openings and closings that libzmq had reported when this turn began.
-    var areConnectionsCurrent: Bool { !connections.isBehind }
 
-    mutating func updateConnections(of fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool)
-        throws(ZeroMQError)
-    {
-        try connections.update(&fleet, from: &sockets, isDrained: isDrained, isReliable: isReliable)
+    mutating func apply(
+        _ changes: [Connections.Change], to fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool
+    ) {
+        connections.apply(changes, to: &fleet, isDrained: isDrained, isReliable: isReliable, at: surroundings.now)
     }
 
-    /// Makes the next `renewSocket` close the socket to which nodes connect.
-    mutating func requestReset() { mustReset = true }
-
-    /// Closes the socket to which nodes connect, or binds it again, if that is due.
-    /// - Returns: Whether nodes must connect again. Until they have, their silence says nothing.
-    mutating func renewSocket(at now: Instant, in loop: inout EventLoop) -> Bool {
-        if mustReset {
-            mustReset = false
-            // Without a file descriptor for another socket, this one stays.
-            guard (try? sockets.reset(at: now, in: &loop)) != nil else { return false }
-            connections.table.removeAll(at: 0)
-            links.publisher.put(.notice(.socketReset("heartbeats"), at: now))
-        } else if sockets.isBound {
-            return false
-        } else if !sockets.bindAgain(at: now), now - disconnectedAt < SelfObservation.reconnectionTime / 2 {
-            return false
-        }
-        disconnectedAt = now
-        return true
-    }
+    /// A socket was closed on purpose.
+    mutating func forgetConnections(at socket: Int) { connections.table.removeAll(at: socket) }
 }

@@ -28,7 +28,7 @@ struct MovedNodes {
     /// - Parameter down: The nodes of open incidents. These include nodes that the detector has dropped.
     /// - Returns: Whether `firstBytes` has changed.
     mutating func update(
-        down: @autoclosure () -> Set<NodeKey>, in fleet: inout WatchedFleet, at now: Instant
+        down: Set<NodeKey>, in fleet: inout WatchedFleet, at now: Instant
     )
         -> Bool
     {
@@ -36,7 +36,7 @@ struct MovedNodes {
         nextUpdate = now + Self.interval
         let start = firstUpdate ?? now
         firstUpdate = start
-        var remaining = down().filter { !shard.contains($0) }
+        var remaining = down.filter { !shard.contains($0) }
         for key in keys where !remaining.contains(key) {
             if fleet.detector.status(of: key, at: now)?.isAbsent(since: start) == true {
                 remaining.insert(key)

@@ -80,7 +80,7 @@ extension ServiceMonitor {
     package func send(_ ping: Ping, age: Duration = .zero) async -> PingOutcome {
         let now = links.now
         // If the ping has waited too, the whole process was stalled, and the loop is about to run again.
-        guard links.report.turn(at: now).listening != .stalled || age > .seconds(1) else { return .noAnswer }
+        guard links.turn.listening != .stalled || age > .seconds(1) else { return .noAnswer }
         return await links.pings.send(ping, sentAt: now - age, sharedWith: cluster)
     }
 }

@@ -188,10 +188,10 @@ extension StoreContents {
 }
 
 extension StoredPause {
-    init(_ pause: Pause, of node: NodeIdentity, _ key: NodeKey, in clocks: ServiceClocks) {
+    init(_ pause: Pause, of node: NodeIdentity, _ key: NodeKey, at time: ServiceTime) {
         self.init(
-            key: key, node: node, until: clocks.civilTime(of: pause.until).unixNanoseconds,
-            began: pause.began.map { clocks.civilTime(of: $0).unixNanoseconds } ?? 0,
+            key: key, node: node, until: time.civil(of: pause.until).unixNanoseconds,
+            began: pause.began.map { time.civil(of: $0).unixNanoseconds } ?? 0,
             endsWhenHeard: pause.endsWhenHeard, reason: pause.reason)
     }
 }

@@ -18,7 +18,9 @@ struct RecoveredState {
     ///
     /// - Throws: `StoreError`, unless the disk is at fault: then the service runs without a state store, and reports
     ///   that. `ZeroMQError` if its thread cannot be started.
-    init(of configuration: ServiceConfiguration, clocks: ServiceClocks, logger: Logger) throws {
+    init(of configuration: ServiceConfiguration, clocks: ServiceClocks, driver: StoreWriter.Driver, logger: Logger)
+        throws
+    {
         self.clocks = clocks
         guard let folder = configuration.state else {
             (store, kept) = (nil, nil)
@@ -27,16 +29,16 @@ struct RecoveredState {
         let limits = configuration.limits
         let history = HistoryBounds(age: limits.history, size: limits.historySize)
         @Sendable func open() throws(StoreError) -> (store: StateStore, found: StoreContents) {
-            try StateStore.open(in: folder, keeping: limits.events, history: history, at: Self.unixMilliseconds)
+            try StateStore.open(in: folder, keeping: limits.events, history: history, at: clocks.unixMilliseconds)
         }
         var opened: (store: StateStore, found: StoreContents)?
         do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
             // The known nodes must be watched even so.
-            opened = StateStore.openCopy(of: folder, history: history, at: Self.unixMilliseconds)
+            opened = StateStore.openCopy(of: folder, history: history, at: clocks.unixMilliseconds)
             let database = "\(folder)/phi.sqlite"
             let copied = opened.flatMap { _ in FileIdentity(database) }
-            store = try StoreWriter(.failure(error), in: folder, wall: clocks.wall) {
+            store = try StoreWriter(.failure(error), in: folder, wall: clocks.wall, driver: driver) {
                 // The folder is not locked meanwhile, so a backup may have been restored into it.
                 let wasCopied = copied != nil && copied == FileIdentity(database)
                 return (try? open()).map { ($0.store, $0.found, wasCopied) }
@@ -47,17 +49,15 @@ struct RecoveredState {
         }
         for warning in opened?.found.warnings ?? [] { logger.warning("\(warning)") }
         opened?.found.adoptSuspicions(ofAlertsIn: folder, levels: configuration.levels, clocks)
-        store = try opened.map { try StoreWriter(.success($0.store), in: folder, wall: clocks.wall) }
+        store = try opened.map { try StoreWriter(.success($0.store), in: folder, wall: clocks.wall, driver: driver) }
         kept = opened
     }
-
-    private static var unixMilliseconds: UInt64 { UInt64(max(0, WallClock.now / 1_000_000)) }
 
     /// Begins to restore the log of the earlier run on another thread: it takes nearly as long as the nodes.
     /// - Returns: A function that waits for that log, or gives a new one. Call it once.
     func restoringLog(of configuration: ServiceConfiguration) throws(ZeroMQError) -> () -> EventLog {
         let (levels, capacity) = (configuration.levels.map(\.name), configuration.limits.events)
-        let new = EventLog(epoch: Self.unixMilliseconds, levels: levels, capacity: capacity)
+        let new = EventLog(epoch: clocks.unixMilliseconds, levels: levels, capacity: capacity)
         guard let found = kept?.found else { return { new } }
         let restored = try Mailbox<EventLog>()
         let thread = try SocketThread(name: "phi-restore") {
@@ -119,6 +119,9 @@ struct RecoveredState {
             }
         }
     }
+
+    /// What the detector's part in a cluster must know of the earlier run.
+    var reportsForCluster: [ClusterLink.Report] { [.restored(verdicts()), .paused(Array(nodePauses.keys))] }
 
     /// The planned absences of nodes that are not over.
     var nodePauses: [NodeIdentity: Incident.Pause] {
@@ -192,6 +195,11 @@ struct RecoveredState {
     }
 
     private func forget(_ changes: [StoreChange]) { store?.append([], with: changes) }
+}
+
+extension ServiceClocks {
+    /// The number of a new epoch.
+    fileprivate var unixMilliseconds: UInt64 { UInt64(clamping: wall() / 1_000_000) }
 }
 
 extension StoreContents {

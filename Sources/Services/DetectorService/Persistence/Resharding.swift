@@ -1,10 +1,9 @@
+import Logging
 import PhiAccrual
 
 /// What a start has done with the restored nodes that now belong to another shard.
 struct Resharding {
     private static let maxNamedJobs = 20
-    /// Nothing shows that the new shard has heard the jobs, so the warning ends by itself. The operator is still at work by then.
-    private static let timeOfWarning = Duration.seconds(600)
 
     /// The nodes that are down, or away for a time. They stay with this detector until they are back.
     private(set) var kept: Set<NodeKey> = []
@@ -29,15 +28,16 @@ struct Resharding {
         }
     }
 
-    /// Tells the log and the receivers of the jobs. A node needs no warning, because its new shard hears it within an interval.
-    func warn(_ links: ServiceLinks) {
-        guard hasForgottenNodes, !jobs.isEmpty else { return }
+    /// Tells the log of the jobs. A node needs no warning, because its new shard hears it within an interval.
+    /// - Returns: The sentence for the receivers; nil if no job has moved.
+    func warn(_ logger: Logger) -> String? {
+        guard hasForgottenNodes, !jobs.isEmpty else { return nil }
         let names = jobs.map(\.description).sorted()
         let rest = names.count > Self.maxNamedJobs ? ", and \(names.count - Self.maxNamedJobs) more in the log" : ""
         let summary =
             "\(counted(names.count, "job")) moved to another shard, which watches a job only from its next ping on: "
             + names.prefix(Self.maxNamedJobs).joined(separator: ", ") + rest
-        links.downNodes.movedJobs.withLock { $0 = (summary, links.now + Self.timeOfWarning) }
-        for name in names { links.logger.warning("a job has moved to another shard", metadata: ["node": "\(name)"]) }
+        for name in names { logger.warning("a job has moved to another shard", metadata: ["node": "\(name)"]) }
+        return summary
     }
 }

@@ -15,6 +15,7 @@ final class StoreLink: Sendable {
         var reopened: StateStore?
         /// A state store that only a restart can load. It is kept, so that its folder stays locked.
         var unloaded: StateStore?
+        var missed = MissedChanges()
     }
     private let state: Mutex<State>
     private let open: Opening
@@ -55,15 +56,22 @@ final class StoreLink: Sendable {
             state.withLock { $0.reopened = store }
         } catch {
             guard case .notLoaded = error else { return }
-            state.withLock { $0 = State(opened: .failure(error), unloaded: store) }
+            state.withLock { $0 = State(opened: .failure(error), unloaded: store, missed: $0.missed) }
         }
     }
 
+    /// Call it on the thread that resumes.
+    func noteMissed(_ changes: [StoreChange]) {
+        state.withLock { state in for change in changes { state.missed.add(change) } }
+    }
+
     /// - Returns: Whether the state store works again.
-    func resume(with log: EventLog, _ missed: MissedChanges) -> Bool {
+    func resume(with log: EventLog) -> Bool {
         guard let store = state.withLock({ $0.reopened }) else { return false }
-        defer { state.withLock { $0 = State(opened: .success(store)) } }
-        return (try? store.resume(with: log, changes: missed.changes)) != nil
+        let missed = state.withLock { $0.missed }
+        let works = (try? store.resume(with: log, changes: missed.changes)) != nil
+        state.withLock { $0 = State(opened: .success(store), missed: works ? MissedChanges() : missed) }
+        return works
     }
 }
 

@@ -4,7 +4,6 @@ import PhiEvents
 import PhiPlatform
 import PhiStateStore
 import PhiZeroMQ
-import Synchronization
 
 /// The event publisher's access to the state store, and the thread that writes to its tables.
 ///
@@ -14,46 +13,43 @@ import Synchronization
 /// The state store keeps its first error, which `loss` gives. So errors are not passed on here. After a loss, the thread opens the
 /// files again until that works, and then the publisher calls `resume`.
 final class StoreWriter: Sendable {
+    /// Who writes to the tables. A simulation takes the steps of `StoreWork` itself.
+    enum Driver { case thread, caller }
+
     /// Above this number of pending pages, the caller stores one for each that it adds.
     static let maxPendingPages = 1000
 
     let folder: String
-    private let link: StoreLink
+    let link: StoreLink
     private let wall: @Sendable () -> Int64
-    private let missed = Mutex(MissedChanges())
     private let work: Mailbox<Void>
     private let stop: WakeUp
-    private let thread: SocketThread
+    private let thread: SocketThread?
 
-    /// Starts the thread.
     /// - Parameters:
     ///   - wall: The wall clock, in Unix nanoseconds.
     ///   - open: Tries again to open a state store that could not be opened.
     init(
         _ opened: Result<StateStore, StoreError>, in folder: String, wall: @escaping @Sendable () -> Int64,
-        open: @escaping StoreLink.Opening = { nil }
+        driver: Driver = .thread, open: @escaping StoreLink.Opening = { nil }
     ) throws(ZeroMQError) {
         let (work, stop) = (try Mailbox<Void>(), try WakeUp())
         let link = StoreLink(opened, open: open)
         (self.link, self.folder, self.work, self.stop) = (link, folder, work, stop)
         self.wall = wall
+        guard driver == .thread else {
+            thread = nil
+            return
+        }
         // It has the usual priority, because pings wait for it.
         thread = try SocketThread(name: "phi-store") {
             var loop = EventLoop(until: stop)
-            var schedule = StoreSchedule()
-            var retries = RetrySchedule()
-            var trimming = TrimmingSchedule()
+            var steps = StoreWork()
             loop.add(work)
             repeat {
                 _ = work.drain()
-                let now = MonotonicClock.now
-                if retries.isDue(at: now, isLost: link.needsReopening) { link.reopenIfNeeded(at: wall()) }
-                var next = link.store.map { schedule.step($0, at: now) } ?? now + .seconds(1)
-                if let store = link.store, trimming.step(store, at: wall()) {
-                    next = min(next, now + TrimmingSchedule.rest)
-                }
                 // Waiting fails only for sockets, and this loop has none.
-                try? loop.wait(until: next)
+                try? loop.wait(until: steps.step(link, at: MonotonicClock.now, wall: wall()))
             } while !loop.isStopped
         }
     }
@@ -75,7 +71,7 @@ final class StoreWriter: Sendable {
     /// Persists events and the changes that follow from them, before the events are published.
     func append(_ events: [PackedEvent], with changes: [StoreChange]) {
         guard let store, (try? store.append(events, with: changes)) != nil else {
-            return missed.withLock { missed in for change in changes { missed.add(change) } }
+            return link.noteMissed(changes)
         }
         if StoreSchedule.mustCheckpointAtOnce(store) { wake() }
     }
@@ -85,13 +81,7 @@ final class StoreWriter: Sendable {
 
     /// Writes what a lost state store has missed, if its files can be written again.
     /// - Returns: Whether that has ended the loss.
-    func resume(with log: EventLog) -> Bool {
-        missed.withLock { missed in
-            guard link.resume(with: log, missed) else { return false }
-            missed = MissedChanges()
-            return true
-        }
-    }
+    func resume(with log: EventLog) -> Bool { link.resume(with: log) }
 
     func learned(_ page: StoredPage) {
         guard let store else { return page.complete() }
@@ -121,7 +111,23 @@ final class StoreWriter: Sendable {
 
     private func endThread() {
         stop.signal()
-        thread.join()
+        thread?.join()
+    }
+}
+
+/// All that is done with a state store apart from appending.
+struct StoreWork {
+    private var schedule = StoreSchedule()
+    private var retries = RetrySchedule()
+    private var trimming = TrimmingSchedule()
+
+    /// - Parameter wall: In Unix nanoseconds.
+    /// - Returns: When the next step is due, unless more work comes.
+    mutating func step(_ link: StoreLink, at now: Instant, wall: Int64) -> Instant {
+        if retries.isDue(at: now, isLost: link.needsReopening) { link.reopenIfNeeded(at: wall) }
+        guard let store = link.store else { return now + .seconds(1) }
+        let next = schedule.step(store, at: now)
+        return trimming.step(store, at: wall) ? min(next, now + TrimmingSchedule.rest) : next
     }
 }
 

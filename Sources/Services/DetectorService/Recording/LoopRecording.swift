@@ -12,8 +12,6 @@ struct RecordingSession: Sendable {
     var bounds: RecordingBounds?
     /// The detector, in the notation of `DetectorSpec`.
     var detector: String
-    /// Recorders that are ending.
-    let ending = RecorderShutdown()
 
     /// Program name and version in the header of recordings.
     static let program = "phi \(ProgramVersion.current)"
@@ -23,9 +21,11 @@ struct RecordingSession: Sendable {
 struct LoopRecording {
     let session: RecordingSession
     /// The header of each file has them, so a change begins a new file.
-    var waits: AlertWaits
+    private var waits: AlertWaits
     private var waitsOfFile: AlertWaits
     private var recorder: Recorder?
+    /// Those that may still write. The service waits for them when it stops, and heartbeats do not.
+    private var ending: [Recorder] = []
 
     init(_ session: RecordingSession, waits: AlertWaits) {
         self.session = session
@@ -54,16 +54,32 @@ struct LoopRecording {
         links.publisher.put(.notice(.recordingStopped(reason), at: now))
     }
 
-    mutating func stop(_ fleet: inout WatchedFleet) {
+    private mutating func stop(_ fleet: inout WatchedFleet) {
         fleet.recorded.isRecorded = false
-        if let recorder { session.ending.add(recorder) }
-        recorder = nil
+        guard let recorder = recorder.take() else { return }
+        recorder.end()
+        ending = ending.filter { !$0.hasEnded } + [recorder]
+    }
+
+    /// Returns when all recorders have ended.
+    mutating func finish(_ fleet: inout WatchedFleet) {
+        stop(&fleet)
+        for recorder in ending { recorder.join() }
+    }
+
+    mutating func carryOut(_ orders: Detection.RecordingOrders, _ fleet: inout WatchedFleet, _ links: ServiceLinks) {
+        if let waits = orders.waits { self.waits = waits }
+        for (isOn, sink) in orders.requests {
+            do { links.publisher.put(.answer(try record(isOn, &fleet, at: links.now), to: sink)) } catch {
+                links.publisher.put(.refusal(error, to: sink))
+            }
+        }
+        if orders.flushes { flush(&fleet, links, at: links.now) }
     }
 
     /// Passes the inputs so far on, begins a new file if one is due, and reports a recorder that has failed.
-    mutating func flush(_ fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
+    private mutating func flush(_ fleet: inout WatchedFleet, _ links: ServiceLinks, at now: Instant) {
         write(&fleet)
-        fleet.recorded.limitRecent(at: now)
         guard let recorder else { return }
         if let reason = recorder.failure {
             stop(&fleet)
@@ -73,7 +89,7 @@ struct LoopRecording {
         }
     }
 
-    mutating func record(_ isOn: Bool, _ fleet: inout WatchedFleet, at now: Instant) throws(ControlError)
+    private mutating func record(_ isOn: Bool, _ fleet: inout WatchedFleet, at now: Instant) throws(ControlError)
         -> RecordAnswer
     {
         guard let bounds = session.bounds else {

@@ -21,12 +21,12 @@ final class Recorder: Sendable {
         var waiting = 0
         var path: String?
         var failure: String?
+        var thread: SocketThread?
     }
     let folder: String
     private let work: Mailbox<Work>
     private let stop: WakeUp
     private let state = Mutex(State())
-    private let thread = Mutex<SocketThread?>(nil)
 
     /// Above this, in bytes, the disk cannot keep up.
     private static let maxPending = 64 << 20
@@ -42,7 +42,7 @@ final class Recorder: Sendable {
         let started = try SocketThread(name: "phi-recorder", owning: writer) { [weak self] writer in
             self?.run(writer)
         }
-        thread.withLock { $0 = started }
+        state.withLock { $0.thread = started }
     }
 
     /// Whether a new file should begin: then pass all records, and call `begin`.
@@ -72,8 +72,8 @@ final class Recorder: Sendable {
 
     /// Makes the thread write its pending records and end. Does not wait; `join` does.
     func end() { stop.signal() }
-    func join() { thread.withLock { $0 }?.join() }
-    fileprivate var hasEnded: Bool { state.withLock { $0.hasEnded } }
+    func join() { state.withLock { $0.thread }?.join() }
+    var hasEnded: Bool { state.withLock { $0.hasEnded } }
 
     private func run(_ writer: consuming RecordingWriter) {
         defer { state.withLock { $0.hasEnded = true } }
@@ -104,20 +104,4 @@ final class Recorder: Sendable {
         let (isFull, path) = (writer.isFull, writer.path)
         state.withLock { ($0.isFull, $0.path) = (isFull, path) }
     }
-}
-
-/// Recorders that are ending and may still write. The service waits for them when it stops; heartbeats do not.
-final class RecorderShutdown: Sendable {
-    private let recorders = Mutex<[Recorder]>([])
-
-    /// Makes another recorder end.
-    func add(_ recorder: Recorder) {
-        recorder.end()
-        recorders.withLock { recorders in
-            recorders.removeAll(where: \.hasEnded)
-            recorders.append(recorder)
-        }
-    }
-    /// Returns when all recorders have ended.
-    func join() { for recorder in recorders.withLock({ $0 }) { recorder.join() } }
 }

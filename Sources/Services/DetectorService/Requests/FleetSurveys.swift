@@ -1,5 +1,4 @@
 import PhiAccrual
-import PhiEventLoop
 import PhiEvents
 import PhiRequests
 
@@ -9,14 +8,14 @@ protocol FleetSurvey: Sendable {
     mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     /// - Parameter cursor: What `add` returned last.
     func answer(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant)
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects)
 }
 
 /// Counts all nodes, and keeps the first ones in some order.
 struct OverviewSurvey: FleetSurvey {
     private typealias Candidate = (score: Double, glance: NodeGlance)
     private let request: OverviewRequest
-    private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> Void
+    private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
     /// The nodes that incidents call down.
     var downNodes: Set<NodeKey> = []
     private var cells: FleetCells?
@@ -33,10 +32,10 @@ struct OverviewSurvey: FleetSurvey {
 
     /// - Parameters:
     ///   - cells: Of the last survey, to be updated; nil if none are wanted.
-    ///   - deliver: Runs on the event publisher's thread.
+    ///   - deliver: Runs on the feed's thread, and returns what would take too long there.
     init(
         _ request: OverviewRequest, cells: FleetCells? = nil,
-        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?) -> Void
+        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
     ) {
         (self.request, self.cells, self.deliver) = (request, cells?.next, deliver)
     }
@@ -94,7 +93,9 @@ struct OverviewSurvey: FleetSurvey {
         return (a.glance.identity.group, a.glance.identity.name) < (b.glance.identity.group, b.glance.identity.name)
     }
 
-    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
         var overview = OverviewAnswer(at: fleet.civilTime(of: now))
         overview.states = states.byName
         overview.budgetPerDay = budget * 86_400
@@ -110,21 +111,21 @@ struct OverviewSurvey: FleetSurvey {
                     )
                 }
             }
-        links.publisher.put(
-            .reading { [overview] feed in
+        effects.mail.feed.append(
+            .survey { [overview] feed in
                 var overview = overview
                 (overview.epoch, overview.sequence, overview.mistakes) = (
                     feed.log.epoch, feed.log.lastSequence, feed.mistakes
                 )
                 overview.summarize()
-                overview.incidents = feed.incidents
-                overview.incidents?.worst = feed.sources.incidents.notifier.addingReceipts(to: feed.incidents.worst)
-                overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
-                let receivers = feed.sources.incidents.notifier.receivers
-                overview.receivers = receivers.isEmpty ? nil : receivers
-                let problems = feed.sources.problems
-                overview.headline?.mention(problems)
-                overview.warnings = feed.sources.warnings(about: problems)
+                let health = feed.service.health
+                let incidents = health.alerting.worst
+                overview.incidents = incidents
+                overview.incidents?.worst = feed.service.addingReceipts(to: incidents.worst)
+                overview.headline = Headline(incidents: incidents) { conditions[$0.rawValue] }
+                overview.headline?.mention(health.problems)
+                overview.receivers = health.receivers.isEmpty ? nil : health.receivers
+                overview.warnings = health.warnings
                 for case (let glance, var node, let condition, let failure) in rows {
                     feed.complete(&node)
                     let left = node.levels[feed.levels[0].name]?.secondsLeft
@@ -135,7 +136,7 @@ struct OverviewSurvey: FleetSurvey {
                     if condition == .down { row.isDown = true }
                     overview.nodes.append(row)
                 }
-                deliver(overview, cells)
+                return deliver(overview, cells)
             })
     }
 }
@@ -158,8 +159,10 @@ struct NodeSearch: FleetSurvey {
         return nil
     }
 
-    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
-        links.publisher.put(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
+        effects.mail.feed.append(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
     }
 }
 
@@ -175,14 +178,17 @@ struct GroupSurvey: FleetSurvey {
         return nil
     }
 
-    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
-        links.publisher.answerInBackground([sink]) {
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
+        let job = BackgroundJob.answer([sink]) {
             let rest = groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.dropFirst(offset)
             let page = rest.prefix(limit).map {
                 GroupsAnswer.Group(name: String(decoding: $0.key, as: UTF8.self), states: $0.value.byName)
             }
             return try WireJSON.encode(GroupsAnswer(groups: page, cursor: rest.count > limit ? offset + limit : nil))
         }
+        effects.jobs.append(job)
     }
 }
 

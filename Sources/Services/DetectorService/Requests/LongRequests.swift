@@ -1,23 +1,24 @@
 import DequeModule
 import PhiAccrual
-import PhiEventLoop
 import PhiEvents
+import PhiNotifications
 
 /// Requests that concern many nodes, and so take many turns of the detector loop.
 struct LongRequests {
     private static let maxSurveys = 32
 
-    private let links: ServiceLinks
+    var down = DownNodes()
+    private let clocks: ServiceClocks
     /// Begun, in order.
     private var requests: Deque<LongRequest> = []
 
-    init(_ links: ServiceLinks) { self.links = links }
+    init(_ clocks: ServiceClocks) { self.clocks = clocks }
 
     var count: Int { requests.count }
 
     mutating func append(_ change: BulkChange) {
         var change = change
-        change.dropped = links.downNodes.dropped
+        change.dropped = down.dropped
         requests.append(.change(change))
     }
     /// Gives all nodes the pauses of the plan, unless that is about to begin anyway.
@@ -42,13 +43,15 @@ struct LongRequests {
         if case .survey(var last)? = requests.last, last.add(sink, about: .policies, of: policies) {
             requests[requests.count - 1] = .survey(last)
         } else {
-            append(PolicySurvey(.policies, policies, to: sink, at: links.now))
+            append(PolicySurvey(.policies, policies, to: sink, at: clocks.now))
         }
     }
 
     /// Does the next step of the first request that can go on. Views of the fleet come last.
     /// - Returns: The answer to a change that is complete.
-    mutating func proceed(in fleet: inout WatchedFleet, at now: Instant) -> EventPublisherInput? {
+    mutating func proceed(in fleet: inout WatchedFleet, at now: Instant, _ effects: inout Detection.Effects) -> Feed
+        .Input?
+    {
         guard !requests.isEmpty else { return nil }
         let isChanging = fleet.detector.isChangingPolicies
         let urgent = requests.firstIndex { !$0.isFleetSurvey && (!isChanging || !$0.needsPolicies(at: now)) }
@@ -58,16 +61,16 @@ struct LongRequests {
             do throws(ControlError) {
                 guard try change.proceed(in: &fleet, at: now) else {
                     let answer = try change.answer(in: fleet)
-                    return change.sink.map { .answer(answer, to: $0) }
+                    return change.sink.map { .change(answer, to: $0) }
                 }
                 requests.prepend(.change(change))
             } catch { return change.sink.map { .refusal(error, to: $0) } }
-        case .fleet(var survey, let cursor): proceed(with: &survey, from: cursor, in: fleet)
+        case .fleet(var survey, let cursor): proceed(with: &survey, from: cursor, in: fleet, &effects)
         case .survey(var survey):
             if survey.advance(in: fleet.detector) {
                 requests.prepend(.survey(survey))
             } else {
-                survey.answer(through: links.publisher)
+                effects.jobs.append(survey.answer)
             }
         }
         return nil
@@ -75,15 +78,16 @@ struct LongRequests {
 
     /// One step. It ends by the clock, because the client's filter decides what a node costs.
     private mutating func proceed(
-        with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet
+        with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet,
+        _ effects: inout Detection.Effects
     ) {
-        var (cursor, now) = (first, links.now)
+        var (cursor, now) = (first, clocks.now)
         let limit = now + .microseconds(150)
         while now < limit {
             let (page, next) = fleet.glances(from: cursor, limit: 64, at: now)
             let end = survey.add(page, in: fleet, at: now)
-            guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, links, at: now) }
-            (cursor, now) = (next, links.now)
+            guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, at: now, &effects) }
+            (cursor, now) = (next, clocks.now)
         }
         requests.prepend(.fleet(survey, from: cursor))
     }

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiEvaluation
-import PhiEventLoop
 import PhiEvents
+import PhiNotifications
 import PhiRequests
 
 /// A node with its last arrivals.
@@ -30,27 +30,27 @@ struct ArrivalsRequest: Sendable {
 extension ArrivalsRequest {
     /// Follows the node. If it was not followed, a replay finds its earlier gaps first.
     func answer(
-        _ fleet: inout WatchedFleet, _ intake: borrowing HeartbeatIntake, _ recording: LoopRecording,
-        on thread: BackgroundThread, _ links: ServiceLinks, at now: Instant
+        _ fleet: inout WatchedFleet, _ intake: borrowing HeartbeatIntake, model: String, down: DownNodes,
+        at now: Instant, _ effects: inout Detection.Effects
     ) throws(ControlError) {
-        let isDown = links.downNodes.keys.contains(NodeKey(of: node))
+        let isDown = down.keys.contains(NodeKey(of: node))
         if let explanation = fleet.explain(foreign: node, at: now) {
             let histogram = GapHistogram(of: [], timeout: nil) { _ in nil }
             return finish(
                 NodeArrivals(
-                    explanation: explanation, model: recording.session.detector, gaps: [], histogram: histogram,
-                    hasEarlierGaps: true, isDown: isDown), links)
+                    explanation: explanation, model: model, gaps: [], histogram: histogram,
+                    hasEarlierGaps: true, isDown: isDown), &effects)
         }
         let status = try fleet.status(of: node, at: now)
         let (key, end) = (status.key, now + time)
         if fleet.recorded.followed[key] == nil, earlier == nil, let recent = fleet.recorded.recent {
-            try thread.run(
-                { recent.gaps(of: key) },
-                then: { [requests = links.requests] in
-                    requests.put(
-                        .request(.arrivals(ArrivalsRequest(node: node, time: time, deliver: deliver, earlier: $0))))
-                })
-            return fleet.recorded.followed.follow(key, until: end)
+            var job = BackgroundJob(kind: .arrivals) {
+                let request = ArrivalsRequest(node: node, time: time, deliver: deliver, earlier: recent.gaps(of: key))
+                return Mail(detection: [.request(.arrivals(request))])
+            }
+            job.refuse = { error in Mail(feed: [.reading { _ in deliver(.failure(error)) }]) }
+            effects.jobs.append(job)
+            return
         }
         fleet.recorded.followed.follow(key, until: end)
         fleet.recorded.followed.prepend(earlier ?? [], of: key)
@@ -61,14 +61,14 @@ extension ArrivalsRequest {
         }
         let arrivals = NodeArrivals(
             explanation: fleet.explain(status, hasOwnConnection: intake.hasOwnConnection(key), at: now),
-            model: recording.session.detector, gaps: gaps,
+            model: model, gaps: gaps,
             histogram: histogram,
             hasEarlierGaps: fleet.recorded.recent != nil, isDown: isDown)
-        finish(arrivals, links)
+        finish(arrivals, &effects)
     }
 
-    private func finish(_ arrivals: NodeArrivals, _ links: ServiceLinks) {
-        links.publisher.put(
+    private func finish(_ arrivals: NodeArrivals, _ effects: inout Detection.Effects) {
+        effects.mail.feed.append(
             .reading { feed in
                 var arrivals = arrivals
                 feed.complete(&arrivals.explanation, of: node)

@@ -19,9 +19,9 @@ struct PolicyChange {
 extension WatchedFleet {
     /// - Parameter repeating: Whether to apply and report a tuning that is in effect already.
     /// - Returns: What is to be persisted and published, before the events that follow from it.
-    mutating func tune(_ tunings: [PolicyChange], repeating: Bool, at now: Instant) -> [EventPublisherInput] {
+    mutating func tune(_ tunings: [PolicyChange], repeating: Bool, at now: Instant) -> [Feed.Input] {
         var policies = detector.policies
-        var notices: [EventPublisherInput] = []
+        var notices: [Feed.Input] = []
         for tuning in tunings {
             guard let level = policies.level(named: tuning.level) else { continue }
             let origin = Origin(.tune, for: tuning.scope)

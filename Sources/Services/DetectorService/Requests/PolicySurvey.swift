@@ -1,5 +1,4 @@
 import PhiAccrual
-import PhiEventLoop
 import PhiEvents
 import PhiRequests
 import PhiTuning
@@ -84,18 +83,14 @@ struct PolicySurvey: Sendable {
         return end != nil
     }
 
-    /// Answers from a background task, since sorting many timeouts takes long.
-    func answer(through publisher: Mailbox<EventPublisherInput>) {
-        publisher.answerInBackground(sinks) { try json }
-    }
-
-    private var json: [UInt8] {
-        get throws {
-            switch subject {
-            case .policies: try WireJSON.encode(policiesAnswer)
-            case .tuned(let scope, let level):
-                try WireJSON.encode(tuneAnswer(policies.effectivePolicy(within: scope, level: level), level))
-            }
+    /// Sorting many timeouts takes long.
+    var answer: BackgroundJob {
+        guard case .tuned(let scope, let level) = subject else {
+            return .answer(sinks) { try WireJSON.encode(policiesAnswer) }
+        }
+        return BackgroundJob(kind: .answer) {
+            let answer = tuneAnswer(policies.effectivePolicy(within: scope, level: level), level)
+            return Mail(feed: sinks.map { .change(answer, to: $0) })
         }
     }
 

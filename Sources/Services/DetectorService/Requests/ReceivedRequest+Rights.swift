@@ -5,9 +5,14 @@ import PhiRequests
 import PhiRoles
 
 extension ReceivedRequest {
-    /// The request to carry out. With keys, a change is recorded before it is made.
-    /// - Throws: If it is invalid, or `forbidden`.
-    func authorized(audit: AuditTrail) throws(ControlError) -> ControlRequest {
+    /// The request to carry out, or why it is invalid or `forbidden`. With keys, a change is recorded before it is made.
+    func authorized(audit: AuditTrail) -> ReceivedRequest {
+        var checked = self
+        checked.request = Result { () throws(ControlError) in try check(audit: audit) }
+        return checked
+    }
+
+    private func check(audit: AuditTrail) throws(ControlError) -> ControlRequest {
         let request = try request.get()
         guard let sender else { return request }
         if let right = sender.rights.missingRight(for: request) {

@@ -37,9 +37,17 @@ struct Reply: Sendable {
     }
 }
 
+extension Reply {
+    init(_ json: [UInt8], to sink: ReplySink) { self.init(content: .answer { json }, sink: sink) }
+    init(_ error: ControlError, to sink: ReplySink) { self.init(content: .refusal(error), sink: sink) }
+    init(encoding answer: some Encodable & Sendable, to sink: ReplySink) {
+        self.init(content: .answer { try WireJSON.encode(answer) }, sink: sink)
+    }
+}
+
 /// A request as a transport received it: what it asks or why it is invalid, and where the reply goes.
 struct ReceivedRequest: Sendable {
-    let request: Result<ControlRequest, ControlError>
+    var request: Result<ControlRequest, ControlError>
     let sink: ReplySink
     /// The client's address; nil for a local socket.
     let address: String?
@@ -47,24 +55,4 @@ struct ReceivedRequest: Sendable {
     let sender: AccessRules.Holder?
     /// The file that has the rights of the sender.
     var role = Role.operators
-}
-
-extension ReplySink {
-    /// A sink that adds `"persisted":false` to the answer if the state store does not work at that time.
-    func reportingLoss(of store: StoreWriter?) -> ReplySink {
-        ReplySink { [weak store] reply in
-            guard store?.loss != nil, case .success(let json) = reply else { return put(reply) }
-            put(.success(json.dropLast() + #","persisted":false}"#.utf8))
-        }
-    }
-}
-
-extension DetectorRequest {
-    /// Whether it changes what the state store keeps.
-    var isChange: Bool {
-        switch self {
-        case .tune, .pause, .resume, .forget: true
-        default: false
-        }
-    }
 }

@@ -1,8 +1,8 @@
 import DequeModule
 import PhiAccrual
 import PhiConfiguration
-import PhiEventLoop
 import PhiEvents
+import PhiNotifications
 import PhiRequests
 import PhiTuning
 
@@ -14,19 +14,26 @@ struct RequestHandler {
     private static let maxDescribed = 100
 
     /// What the agent of this process last reported, if there is one.
-    var gossip: GossipStatus? { didSet { links.access.problems.set(.gossip, to: gossip?.problem) } }
-    private let links: ServiceLinks
+    var gossip: GossipStatus?
+    /// As the incidents have last said.
+    var down: DownNodes {
+        get { longRequests.down }
+        set { longRequests.down = newValue }
+    }
+    private let surroundings: Surroundings
+    /// The detector, in the notation of `DetectorSpec`.
+    private let modelName: String
     /// Drained from the mailbox, and not answered yet.
-    private var pendingRequests: Deque<DetectorLoopInput.Request> = []
+    private var pendingRequests: Deque<Detection.Input.Request> = []
     private var answersFrom: Instant
     private var longRequests: LongRequests
     private var pendingCensus: PendingCensus?
-    private let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
 
-    init(_ links: ServiceLinks) {
-        self.links = links
-        longRequests = LongRequests(links)
-        answersFrom = links.now
+    init(modelName: String, _ surroundings: Surroundings) {
+        self.modelName = modelName
+        self.surroundings = surroundings
+        longRequests = LongRequests(surroundings.clocks)
+        answersFrom = surroundings.now
     }
 
     private var requestCount: Int { pendingRequests.count + longRequests.count }
@@ -39,16 +46,16 @@ struct RequestHandler {
         return pendingRequests.isEmpty ? nil : answersFrom
     }
 
-    mutating func enqueue(_ request: DetectorLoopInput.Request) {
-        if case .control(_, let sink) = request, requestCount >= DetectorLoopInput.maxPending {
-            links.publisher.put(.refusal(.tooManyRequests, to: sink))
+    mutating func enqueue(_ request: Detection.Input.Request, _ effects: inout Detection.Effects) {
+        if case .control(_, let sink) = request, requestCount >= Detection.Input.maxPending {
+            effects.mail.feed.append(.refusal(.tooManyRequests, to: sink))
         } else {
             pendingRequests.append(request)
         }
     }
 
     /// The next request, unless heartbeats and deadlines have their turn.
-    mutating func dequeue(at now: Instant) -> DetectorLoopInput.Request? {
+    mutating func dequeue(at now: Instant) -> Detection.Input.Request? {
         now >= answersFrom ? pendingRequests.popFirst() : nil
     }
 
@@ -58,27 +65,27 @@ struct RequestHandler {
 
     /// - Returns: The reply; nil if there is none, or it is sent later.
     mutating func answer(
-        _ request: DetectorLoopInput.Request, _ fleet: inout WatchedFleet, _ intake: inout HeartbeatIntake,
-        _ recording: inout LoopRecording, at now: Instant
-    ) -> EventPublisherInput? {
+        _ request: Detection.Input.Request, _ fleet: inout WatchedFleet, _ intake: inout HeartbeatIntake,
+        at now: Instant, _ effects: inout Detection.Effects
+    ) -> Feed.Input? {
         switch request {
         case .reload(let reload):
-            apply(reload, to: &fleet, at: now)
-            recording.waits = reload.configuration.incidents.waits
+            apply(reload, to: &fleet, at: now, &effects)
+            effects.recording.waits = reload.configuration.incidents.waits
         case .overview(var survey):
-            survey.downNodes = links.downNodes.keys
+            survey.downNodes = down.keys
             longRequests.append(survey)
         case .arrivals(let request):
-            do { try request.answer(&fleet, intake, recording, on: arrivalsThread, links, at: now) } catch {
-                request.deliver(.failure(error))
+            do { try request.answer(&fleet, intake, model: modelName, down: down, at: now, &effects) } catch {
+                effects.deliveries.append { request.deliver(.failure(error)) }
             }
-        case .cluster(let requests, let replies):
-            fleet.followCivilTime(offset: links.clocks.civilOffset, at: now)
-            for request in requests { apply(request, &fleet, &intake, at: now) }
+        case .cluster(let requests):
+            fleet.followCivilTime(offset: surroundings.clocks.civilOffset, at: now)
+            for request in requests { apply(request, &fleet, &intake, at: now, &effects) }
             // After the events that follow from it.
-            for case .catchUp in requests { return .reading { _ in replies.put(.caughtUp) } }
+            for case .catchUp in requests { return .answered(.caughtUp) }
         case .control(let request, let sink):
-            do { return try perform(request, for: sink, &fleet, intake, &recording, at: now) } catch {
+            do { return try perform(request, for: sink, &fleet, intake, at: now, &effects) } catch {
                 return .refusal(error, to: sink)
             }
         }
@@ -87,11 +94,12 @@ struct RequestHandler {
 
     private mutating func perform(
         _ request: DetectorRequest, for sink: ReplySink, _ fleet: inout WatchedFleet,
-        _ intake: borrowing HeartbeatIntake, _ recording: inout LoopRecording, at now: Instant
-    ) throws(ControlError) -> EventPublisherInput? {
-        if let reply = try UnwatchedNodeRequest(request, links)?.answer(to: sink, in: &fleet, at: now) { return reply }
+        _ intake: borrowing HeartbeatIntake, at now: Instant, _ effects: inout Detection.Effects
+    ) throws(ControlError) -> Feed.Input? {
+        let unwatched = UnwatchedNodeRequest(request, dropped: down.dropped, surroundings.access)
+        if let reply = try unwatched?.answer(to: sink, in: &fleet, at: now) { return reply }
         switch request {
-        case .status: return .answered(.status(status(fleet, intake), to: sink))
+        case .status: return .status(status(fleet, intake), to: sink)
         case .nodes(let cursor, let limit) where fleet.sharing != nil:
             try longRequests.begin(
                 NodeSearch(filter: .all, limit: min(limit, Self.maxDescribed), sink: sink), from: cursor)
@@ -105,10 +113,8 @@ struct RequestHandler {
         case .groups(let offset, let limit):
             try longRequests.begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
         case .overview(let request):
-            var survey = OverviewSurvey(request) { [publisher = links.publisher] overview, _ in
-                publisher.answerInBackground([sink]) { try WireJSON.encode(overview) }
-            }
-            survey.downNodes = links.downNodes.keys
+            var survey = OverviewSurvey(request) { overview, _ in .answer([sink]) { try WireJSON.encode(overview) } }
+            survey.downNodes = down.keys
             try longRequests.begin(survey)
         case .node(let identity):
             guard let node = fleet.describe(identity, key: NodeKey(of: identity), at: now) else {
@@ -121,33 +127,32 @@ struct RequestHandler {
             return .explanation(answer, of: identity, to: sink)
         case .policies(nil): longRequests.survey(fleet.detector.policies, to: sink)
         case .policies(let identity?): return .answer(try fleet.policies(of: identity, at: now), to: sink)
-        case .tune(let request): try tune(request, to: sink, &fleet, at: now)
+        case .tune(let request): try tune(request, to: sink, &fleet, at: now, &effects)
         case .pause(let request): return try pause(request, to: sink, &fleet, at: now)
         case .resume(.all(let selection)):
             longRequests.append(BulkChange(action: .resume, selection: selection, sink: sink))
         case .forget(.all(let selection)):
-            _ = links.access.problems.forgetRefusals {
+            _ = surroundings.access.problems.forgetRefusals {
                 selection.contains(group: $0?.group, node: $0?.name, labels: [:])
             }
             longRequests.append(BulkChange(action: .forget, selection: selection, sink: sink))
         case .resume(.node(let identity)):
             _ = try fleet.status(of: identity, at: now)
             let wasPaused = fleet.resume(identity, at: now)
-            return .answer(ResumeAnswer(node: identity.description, wasPaused: wasPaused), to: sink)
+            return .change(ResumeAnswer(node: identity.description, wasPaused: wasPaused), to: sink)
         case .forget(.node(let identity)):
             let isSending = try fleet.status(of: identity, at: now).isSending
             fleet.forget(NodeKey(of: identity), at: now)
-            return .answer(
+            return .change(
                 ForgetAnswer(
                     node: identity.description, isExpected: fleet.isConfigured(identity), isSending: isSending),
                 to: sink)
         case .whatIf(let request):
-            let purpose = TuningSurvey.Purpose.whatIf(
-                request, level: try fleet.level(of: request, at: now), on: whatIfThread)
+            let purpose = TuningSurvey.Purpose.whatIf(request, level: try fleet.level(of: request, at: now))
             try longRequests.begin(
                 TuningSurvey(purpose: purpose, selection: request.nodes ?? NodeSelection(request.scope), sink: sink))
         case .suggest(let nodes): try longRequests.begin(TuningSurvey(purpose: .suggest, selection: nodes, sink: sink))
-        case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
+        case .record(let isOn): effects.recording.requests.append((isOn, sink))
         }
         return nil
     }
@@ -162,23 +167,25 @@ struct RequestHandler {
     }
 
     /// Does one step. Returns the reply if it was the last one.
-    mutating func continueLongRequest(in fleet: inout WatchedFleet, at now: Instant)
-        -> EventPublisherInput?
+    mutating func continueLongRequest(in fleet: inout WatchedFleet, at now: Instant, _ effects: inout Detection.Effects)
+        -> Feed.Input?
     {
-        longRequests.proceed(in: &fleet, at: now)
+        longRequests.proceed(in: &fleet, at: now, &effects)
     }
 
     mutating func begin(_ census: PendingCensus) { pendingCensus = census }
 
-    mutating func continueCensus(of fleet: borrowing WatchedFleet, _ intake: borrowing HeartbeatIntake) {
+    mutating func continueCensus(
+        of fleet: borrowing WatchedFleet, _ intake: borrowing HeartbeatIntake, _ effects: inout Detection.Effects
+    ) {
         guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
-        guard pending.proceed(in: fleet, at: links.now) else {
+        guard pending.proceed(in: fleet, at: surroundings.now) else {
             return pendingCensus = pending
         }
-        pending.deliver(
-            .init(
-                status: status(fleet, intake), census: pending.census, pendingRequests: requestCount,
-                wallOffset: fleet.wallOffset, labels: pending.labels, probes: pending.probes))
+        let measurements = ServiceMeasurements.OfDetector(
+            status: status(fleet, intake), census: pending.census, pendingRequests: requestCount,
+            wallOffset: fleet.wallOffset, labels: pending.labels, probes: pending.probes)
+        effects.deliveries.append { [deliver = pending.deliver] in deliver(measurements) }
     }
 
     // MARK: Queries
@@ -193,14 +200,15 @@ struct RequestHandler {
             malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
             policies: fleet.detector.policies, gossip: gossip, maintenance: fleet.pauses.windows,
-            alertPauses: fleet.pauses.alertPauses(at: links.now),
-            isDroppingMalformed: intake.malformed.isRising(at: links.now))
+            alertPauses: fleet.pauses.alertPauses(at: surroundings.now),
+            isDroppingMalformed: intake.malformed.isRising(at: surroundings.now))
     }
 
     // MARK: Changes
 
     private mutating func tune(
-        _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet, at now: Instant
+        _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet, at now: Instant,
+        _ effects: inout Detection.Effects
     ) throws(ControlError) {
         let (policies, level) = try fleet.policies(after: request, at: now)
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
@@ -209,21 +217,21 @@ struct RequestHandler {
         var survey = PolicySurvey(.tuned(request.scope, level: level), policies, to: sink, at: now)
         survey.risks = PolicyRisks(of: effectivePolicy.policy, atLevel: level, replacing: fleet.detector)
         survey.undo = policies.command(restoring: fleet.detector.policies, for: request.scope, level: level)
-        for notice in fleet.tune([tuning], repeating: true, at: now) { links.publisher.put(notice) }
+        effects.mail.feed += fleet.tune([tuning], repeating: true, at: now)
         fleet.sharing?.note(tuning.sharedChange)
         longRequests.append(survey)
     }
 
     private mutating func pause(
         _ request: PauseRequest, to sink: ReplySink, _ fleet: inout WatchedFleet, at now: Instant
-    ) throws(ControlError) -> EventPublisherInput? {
+    ) throws(ControlError) -> Feed.Input? {
         let until = now + request.duration
         switch request.target {
         case .node(let identity):
             _ = try fleet.status(of: identity, at: now)
             try fleet.pauses.add(request, until: until, at: now)
             let end = request.isAlertsOnly ? until : fleet.updatePause(of: identity, at: now) ?? until
-            return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: end)), to: sink)
+            return .change(PauseAnswer(node: identity.description, until: fleet.civilTime(of: end)), to: sink)
         case .all(let selection):
             longRequests.append(BulkChange(action: .pause(request, until: until), selection: selection, sink: sink))
             return nil
@@ -232,7 +240,7 @@ struct RequestHandler {
 
     private mutating func apply(
         _ request: ClusterLink.Request, _ fleet: inout WatchedFleet,
-        _ intake: inout HeartbeatIntake, at now: Instant
+        _ intake: inout HeartbeatIntake, at now: Instant, _ effects: inout Detection.Effects
     ) {
         var adoption = Adoption(at: now)
         adoption.apply(request, to: &fleet) { ping, fleet in intake.apply(ping, to: &fleet, at: now) }
@@ -243,10 +251,12 @@ struct RequestHandler {
         if case .adoptLabels(let node, _) = request { intake.readNextAnnouncement(of: NodeKey(of: node)) }
         if adoption.hasChangedPauses { longRequests.followPauses() }
         intake.noteChanges(ofJobs: adoption.jobs)
-        for notice in adoption.tunings { links.publisher.put(notice) }
+        effects.mail.feed += adoption.tunings
     }
 
-    private func apply(_ reload: Reload, to fleet: inout WatchedFleet, at now: Instant) {
+    private func apply(
+        _ reload: Reload, to fleet: inout WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
         let configuration = reload.configuration
         fleet.apply(.rules(configuration.rules, at: now))
         fleet.minTrusted = configuration.incidents.minTrusted
@@ -258,9 +268,9 @@ struct RequestHandler {
             policies.set(entry.policy, level: entry.level, from: entry.origin)
         }
         let hidden = policies.hiddenChanges(since: fleet.detector.policies)
-        for sentence in hidden { links.logger.warning("\(sentence)") }
+        for sentence in hidden { surroundings.logger.warning("\(sentence)") }
         if policies.isTooLarge {
-            links.logger.error(
+            surroundings.logger.error(
                 """
                 reloaded policies not applied: with those set by 'phi tune', \
                 too many groups and nodes have their own policies
@@ -270,7 +280,7 @@ struct RequestHandler {
             fleet.apply(.policies(policies, isGradual: true, at: now))
         }
         if !reload.applied.isEmpty {
-            links.publisher.put(.notice(.reloaded((reload.applied + hidden).joined(separator: "; ")), at: now))
+            effects.mail.feed.append(.notice(.reloaded((reload.applied + hidden).joined(separator: "; ")), at: now))
         }
     }
 }

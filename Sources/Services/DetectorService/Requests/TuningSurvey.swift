@@ -1,5 +1,4 @@
 import PhiAccrual
-import PhiEventLoop
 import PhiEvents
 import PhiRequests
 import PhiTuning
@@ -8,7 +7,7 @@ import PhiTuning
 struct TuningSurvey: FleetSurvey {
     enum Purpose: Sendable {
         case suggest
-        case whatIf(WhatIfRequest, level: Int, on: BackgroundThread)
+        case whatIf(WhatIfRequest, level: Int)
     }
     let purpose: Purpose
     let selection: NodeSelection
@@ -29,19 +28,18 @@ struct TuningSurvey: FleetSurvey {
         return nil
     }
 
-    func answer(endingAt cursor: Int?, in fleet: borrowing WatchedFleet, _ links: ServiceLinks, at now: Instant) {
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
         let model = fleet.detector.model
         let policies = fleet.detector.policies
-        @Sendable func finish(_ answer: @escaping @Sendable (FleetPast, AlertRule) throws -> [UInt8]) {
-            links.publisher.put(.answered(.past(.tuning(answer), to: sink)))
-        }
         do throws(ControlError) {
             guard selection == NodeSelection() || pages.joined().contains(where: \.isSelected) else {
                 throw ControlError(.noMatch, "no node matches \(selection): 'phi status --all' lists the watched nodes")
             }
             switch purpose {
             case .suggest:
-                finish { [recent = fleet.recorded.recent] past, alerts in
+                let question = AvailabilityLink.Question.tuning { [recent = fleet.recorded.recent] past, alerts in
                     let nodes = Array(pages.joined())
                     var replays = recent.map { Self.replayedBytes / max(1, $0.size) } ?? 0
                     if let recent, past.isLonger(thanReplayOf: (now - recent.beginning.at).nanoseconds.seconds) {
@@ -59,18 +57,23 @@ struct TuningSurvey: FleetSurvey {
                     }
                     return try WireJSON.encode(advice)
                 }
-            case .whatIf(let request, let level, let thread):
-                try thread.run(
-                    { [recent = fleet.recorded.recent] in
-                        let question = WhatIf(
-                            model: model, recent: recent, request: request, level: level, policies: policies,
-                            nodes: Array(pages.joined()), now: now)
-                        return Result { try question.replay() }
-                    },
-                    then: { trial in finish { try WireJSON.encode(trial.get().answer(after: $0, $1)) } })
+                effects.mail.feed.append(.answered(.past(question, to: sink)))
+            case .whatIf(let request, let level):
+                var job = BackgroundJob(kind: .whatIf) { [recent = fleet.recorded.recent] in
+                    let whatIf = WhatIf(
+                        model: model, recent: recent, request: request, level: level, policies: policies,
+                        nodes: Array(pages.joined()), now: now)
+                    let trial = Result { try whatIf.replay() }
+                    let question = AvailabilityLink.Question.tuning {
+                        try WireJSON.encode(trial.get().answer(after: $0, $1))
+                    }
+                    return Mail(feed: [.answered(.past(question, to: sink))])
+                }
+                job.refuse = { Mail(feed: [.refusal($0, to: sink)]) }
+                effects.jobs.append(job)
             }
         } catch {
-            links.publisher.put(.refusal(error, to: sink))
+            effects.mail.feed.append(.refusal(error, to: sink))
         }
     }
 }

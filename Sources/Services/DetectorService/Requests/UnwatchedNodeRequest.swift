@@ -16,7 +16,7 @@ struct UnwatchedNodeRequest {
     private let access: AccessControl
 
     /// Nil for any other request.
-    init?(_ request: DetectorRequest, _ links: ServiceLinks) {
+    init?(_ request: DetectorRequest, dropped: [NodeIdentity: DroppedNode], _ access: AccessControl) {
         switch request {
         case .forget(.node(let identity)):
             action = .forget
@@ -33,13 +33,13 @@ struct UnwatchedNodeRequest {
             node = identity
         default: return nil
         }
-        dropped = links.downNodes.dropped[node]
-        access = links.access
+        self.dropped = dropped[node]
+        self.access = access
     }
 
     /// Nil if the request takes its usual way.
     func answer(to sink: ReplySink, in fleet: inout WatchedFleet, at now: Instant) throws(ControlError)
-        -> EventPublisherInput?
+        -> Feed.Input?
     {
         guard !fleet.detector.knows(NodeKey(of: node)) else { return nil }
         if case .explain = action, let answer = fleet.explain(foreign: node, at: now) {
@@ -51,7 +51,7 @@ struct UnwatchedNodeRequest {
             guard case .forget = action else { return nil }
             // A subscriber may have an alert for a node that the detector has lost with its state.
             fleet.report(.forgotten, of: node, labels: [:])
-            if wasRefused { return .answer(ForgetAnswer(node: node.description), to: sink) }
+            if wasRefused { return .change(ForgetAnswer(node: node.description), to: sink) }
             throw ControlError(
                 .unknownNode,
                 "unknown node \(node): 'phi status --all' lists the watched nodes. If a subscriber still has an alert for it, that ends now"
@@ -60,15 +60,15 @@ struct UnwatchedNodeRequest {
         switch action {
         case .forget:
             fleet.forget(unwatched: node, labels: dropped.labels, at: now)
-            return .answer(ForgetAnswer(node: node.description), to: sink)
+            return .change(ForgetAnswer(node: node.description), to: sink)
         case .pause(let request):
             let until = now + request.duration
             try fleet.pauses.add(request, until: until, at: now)
             let end = request.isAlertsOnly ? until : fleet.updatePause(of: node, dropped: dropped, at: now) ?? now
-            return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: end)), to: sink)
+            return .change(PauseAnswer(node: node.description, until: fleet.civilTime(of: end)), to: sink)
         case .resume:
             let wasPaused = fleet.resume(node, dropped: dropped, at: now)
-            return .answer(ResumeAnswer(node: node.description, wasPaused: wasPaused), to: sink)
+            return .change(ResumeAnswer(node: node.description, wasPaused: wasPaused), to: sink)
         case .explain:
             throw ControlError(
                 .unknownNode,

@@ -69,7 +69,8 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let places = ["h", "e", "c"].map { "ipc://\(bed.path($0))" }
                 func start() async throws -> RunningDetector {
-                    try await bed.detector("--state", "none", heartbeats: places[0], events: places[1], control: places[2])
+                    try await bed.detector(
+                        "--state", "none", heartbeats: places[0], events: places[1], control: places[2])
                 }
                 let first = try await start()
                 var subscribers = [try await bed.watch(first)]

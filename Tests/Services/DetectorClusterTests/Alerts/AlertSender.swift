@@ -3,6 +3,7 @@ import PhiEvents
 import PhiIncidents
 
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// The real tracker and reconciler of a detector or a subscriber, without their threads. A restart goes through their saved bytes.
 final class AlertSender {

@@ -176,7 +176,7 @@ private final class CrowdedSite {
                 UnwatchedNodes.review(in: &$0.fleet, at: installation.now)
             }
             let summary = reports.compactMap { $0.summaries[.nodes] }.first
-            installation.senders[0].apply([.blindness(.limit(.nodes), summary)], at: installation.now)
+            installation.senders[0].apply([.health(.nodesLimit, summary)], at: installation.now)
             try installation.deliver(to: Array(pagers.values), second: now)
             try judge()
             now += 1

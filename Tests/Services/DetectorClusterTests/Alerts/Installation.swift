@@ -5,6 +5,7 @@ import PhiIncidents
 @testable import PhiClient
 @testable import PhiDetectorCluster
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// The parts of Phi between the nodes and the receivers, in virtual time. Each part can be stopped and started again.
 final class Installation {

@@ -5,6 +5,7 @@ import PhiRequests
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// One random history goes to a single detector without faults, and to three of which one has a fault at a time. The single detector
 /// is the judge.

@@ -7,6 +7,7 @@ import PhiRequests
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// A detector, alone or in a cluster, with its incidents, receivers, and history.
 final class WholeDetector {
@@ -38,7 +39,6 @@ final class WholeDetector {
     private var reconciler: Reconciler
     private let server: EtcdServer
     private var journal: ClusterJournal?
-    private let availabilityLink: AvailabilityLink
 
     private var now: Instant { server.now }
     private var time: Timestamp { run.fleet.civilTime(of: now) }
@@ -64,7 +64,6 @@ final class WholeDetector {
         run = member?.run ?? DetectorRun(configuration, state: folder.state.run, at: server.now)
         reconciler = Reconciler(
             receivers, restoring: folder.ledgers, isInCluster: replicas != nil, seed: 1, at: server.now)
-        availabilityLink = try AvailabilityLink()
         tracker = IncidentTracker(IncidentSettings(), at: server.now, time: run.fleet.civilTime(of: server.now))
         self.name = name
         self.folder = folder
@@ -83,15 +82,15 @@ final class WholeDetector {
             tracker.apply(.snapshot(VerdictSnapshot(firstLevel: "suspect") { _ in AnySequence([]) }), at: now)
             return
         }
-        journal = ClusterJournal(log: folder.log, store: nil, since: nil)
+        journal = ClusterJournal(log: folder.log, hasStore: false, since: nil)
         member.receivers = reconciler.statuses
-        member.onEvents = { [unowned self] in for event in $0 { journal?.add(own: event, to: availabilityLink) } }
+        member.onEvents = { [unowned self] in for event in $0 { journal?.add(own: event) } }
         member.onEffects = { [unowned self] effects in
             forwardedPings += effects.forwardedPings
             undeliveredAnswers += effects.pingAnswers
             if effects.asksPeers { asksPeers = true }
             for input in effects.incidents { tracker.apply(input, at: now) }
-            for input in effects.journal { journal?.apply(input, to: availabilityLink, time: time) }
+            for input in effects.journal { journal?.apply(input, time: time) }
             for case .events(let events) in effects.journal { count(events) }
         }
     }
@@ -103,13 +102,19 @@ final class WholeDetector {
     }
 
     func kill() -> Folder {
-        for event in availabilityLink.dequeueEvents() { folder.book.apply(event) }
+        readJournal()
         folder.state = member?.state(isLearned: true, at: now) ?? folder.state
         folder.policies = run.detector.policies
         folder.ledgers = reconciler.saved
         folder.incidents = tracker.saved(at: now, time: time)
         folder.log = journal?.log ?? folder.log
         return folder
+    }
+
+    private func readJournal() {
+        var effects = Feed.Effects()
+        journal?.dequeue(into: &effects)
+        for event in effects.availability { folder.book.apply(event) }
     }
 
     private func count(_ events: [EventMessage]) {
@@ -146,12 +151,11 @@ final class WholeDetector {
     }
 
     var problems: [Problem] {
-        var facts = ProblemFacts()
-        facts.cluster = member?.part.status
-        facts.holds = run.detector.heldGroups.map { $0 ?? "all" }
-        facts.incidents = tracker.open
-        facts.receivers = reconciler.statuses
-        return facts.problems
+        let view = Detection.View(at: now, listening: .yes, heldGroups: run.detector.heldGroups)
+        let health = ServiceHealth(
+            now: now, detection: view, alerting: Alerting.View(at: now), cluster: member?.part.status,
+            receivers: reconciler.statuses)
+        return health.problems.listed(with: tracker.open)
     }
 
     var exitStatus: Int { problems.isEmpty && !states.values.contains(.suspected) ? 0 : 1 }
@@ -182,7 +186,7 @@ final class WholeDetector {
     /// Call it once a second.
     func send(deliver: (Delivery) throws -> Outcome) throws {
         if let standing = member?.part.standing {
-            for event in availabilityLink.dequeueEvents() { folder.book.apply(event) }
+            readJournal()
             reconciler.note(isCovered: standing.isCovered(at: now), at: now, time: time)
             reconciler.assume(standing.role(of: name, at: now), inheritance: standing.inheritance, at: now, time: time)
         } else {
@@ -194,7 +198,7 @@ final class WholeDetector {
         var beacon = Beacon(epoch: 1, sequence: 0, levels: [:])
         beacon.holds = run.holds.map { $0 ?? "all" }
         tracker.apply(.beacon(beacon), at: now)
-        tracker.apply(.blindness(.stateStore, isDiskFull ? "The disk is full" : nil), at: now)
+        tracker.apply(.health(.stateStore, isDiskFull ? "The disk is full" : nil), at: now)
         let update = tracker.advance(to: now, time: time)
         member?.troubles = tracker.open.filter(\.impairsDetector).map(\.summary)
         if !update.isEmpty, tracker.hasSnapshot {

@@ -3,6 +3,7 @@ import PhiEvents
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// A random life of machines with `phi beat` and `phi lead`, detectors with a pager, and etcd, in virtual time.
 ///

@@ -2,16 +2,15 @@ import PhiAccrual
 import PhiEvents
 
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// The journal of a detector of a cluster, and the members that it gives to subscribers.
 final class ClusterMembers {
     private var journal: ClusterJournal
-    private let availability: AvailabilityLink
     private var checkedThrough: UInt64
 
     init(_ log: EventLog) throws {
-        journal = ClusterJournal(log: log, store: nil, since: nil)
-        availability = try AvailabilityLink()
+        journal = ClusterJournal(log: log, hasStore: false, since: nil)
         checkedThrough = log.lastSequence
     }
 
@@ -19,8 +18,9 @@ final class ClusterMembers {
 
     func apply(_ inputs: [JournalInput], at now: Instant) {
         guard !inputs.isEmpty else { return }
-        for input in inputs { journal.apply(input, to: availability, time: Timestamp(virtual: now)) }
-        _ = availability.dequeueEvents()
+        for input in inputs { journal.apply(input, time: Timestamp(virtual: now)) }
+        var unneeded = Feed.Effects()
+        journal.dequeue(into: &unneeded)
     }
 
     /// One answer for each level.

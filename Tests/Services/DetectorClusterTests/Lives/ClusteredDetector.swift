@@ -6,29 +6,7 @@ import Testing
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
-
-/// A mailbox between two threads. Its messages keep their order, and some are late.
-struct DelayQueue<Element> {
-    var minDelay = Duration.zero
-    private var random: SplitMix64
-    private var elements: [(element: Element, due: Instant)] = []
-
-    init(seed: UInt64) { random = SplitMix64(seed: seed) }
-
-    var isEmpty: Bool { elements.isEmpty }
-
-    mutating func put(_ new: [Element], at now: Instant) {
-        guard !new.isEmpty else { return }
-        let jitter = Int.random(in: 0..<4, using: &random) == 0 ? Int.random(in: 0..<60, using: &random) : 0
-        elements += new.map { ($0, now + minDelay + .milliseconds(jitter)) }
-    }
-
-    mutating func drain(at now: Instant) -> [Element] {
-        let due = elements.prefix { $0.due <= now }.map(\.element)
-        elements.removeFirst(due.count)
-        return due
-    }
-}
+@testable import WholeServiceTests
 
 /// One run of `phi detect --cluster`: the real fleet, part, and session, with queues in place of their threads.
 final class ClusteredDetector {

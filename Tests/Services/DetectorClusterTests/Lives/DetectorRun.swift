@@ -160,8 +160,3 @@ final class DetectorRun {
         }
     }
 }
-
-extension Timestamp {
-    /// The wall clock of all simulated parts.
-    init(virtual now: Instant) { self.init(unixNanoseconds: 1_800_000_000_000_000_000 + now.nanoseconds) }
-}

@@ -1,6 +1,7 @@
 import PhiAccrual
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// etcd in virtual time: with leases that end, outages, snapshots, and a disk that may be slow.
 final class EtcdServer {

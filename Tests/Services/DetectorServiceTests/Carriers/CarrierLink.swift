@@ -1,8 +1,8 @@
 import PhiAccrual
 import PhiEvents
 
-@testable import PhiDetectorService
 @testable import PhiHeartbeatRelay
+@testable import WholeServiceTests
 
 /// A relay, a prober, or a program with its own nodes, with its connection to the detector. Times are nanoseconds.
 final class CarrierLink {
@@ -31,8 +31,8 @@ final class CarrierLink {
     let role: Role
     private(set) var fault: (kind: Fault, since: Int64)?
     /// The connection that the sender believes to have.
-    private(set) var connection: Connections.ConnectionID?
-    private var abandoned: [(id: Connections.ConnectionID, closesAt: Int64)] = []
+    private(set) var connection: SimulatedConnection?
+    private var abandoned: [(id: SimulatedConnection, closesAt: Int64)] = []
     private var inFlight: [Delivery] = []
     private var subscription = RelayedSubscription()
     /// As the XSUB socket counts them.
@@ -72,8 +72,8 @@ final class CarrierLink {
 
     /// - Parameter open: Makes a connection; nil if the detector is away.
     /// - Returns: What reaches the detector through `connection`, and the connections that it sees close.
-    func step(at now: Int64, random: inout SplitMix64, open: () -> Connections.ConnectionID?) -> (
-        deliveries: [Delivery], closed: [Connections.ConnectionID]
+    func step(at now: Int64, random: inout SplitMix64, open: () -> SimulatedConnection?) -> (
+        deliveries: [Delivery], closed: [SimulatedConnection]
     ) {
         if let fault, now - fault.since > Self.patience { abandonConnection(closingAt: fault.since + Self.keepalive) }
         if fault == nil, connection == nil, let id = open() { connect(id, at: now) }
@@ -92,7 +92,7 @@ final class CarrierLink {
         return (exchange(&inFlight, with: []), closed)
     }
 
-    private func connect(_ id: Connections.ConnectionID, at now: Int64) {
+    private func connect(_ id: SimulatedConnection, at now: Int64) {
         connection = id
         if !isRelay { for node in nodes { node.noteSubscription(at: now) } }
         subscription.noteSubscriptionOfDetector()

@@ -4,7 +4,7 @@ import PhiTestSupport
 import Testing
 
 struct `Whatever happens to relays and probers` {
-    @Test(arguments: historySeeds(24, quickly: 4) + [76, 207, 221, 276, 374])
+    @Test(arguments: historySeeds(24, quickly: 2) + inFull([76, 207, 221, 276, 374], quickly: []))
     func `each death and each bad run is told, no living node is blamed, and one cause is one page`(seed: UInt64) throws
     {
         var life = try SiteLife(seed: seed)
@@ -75,7 +75,7 @@ private struct SiteLife {
             try CarriedNode(.node, group: $0, name: "app", interval: .seconds(2), firstDue: .hours(1) + .seconds(2))
         }
         program = direct.isEmpty ? nil : CarrierLink(address: "10.2.0.1", nodes: ownNodes, role: .program)
-        world = CarrierWorld(
+        world = try CarrierWorld(
             carriers + direct + [program].compactMap(\.self), hold: hasHolds ? HoldRule() : nil, seed: seed)
         self.carriers = carriers
         self.random = random

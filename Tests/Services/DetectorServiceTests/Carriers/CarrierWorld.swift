@@ -1,9 +1,10 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 import PhiIncidents
 import PhiTestSupport
 
-@testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// Relays, probers, and programs with their own nodes, and a detector with its incidents, in virtual time. Times are nanoseconds.
 final class CarrierWorld {
@@ -21,28 +22,37 @@ final class CarrierWorld {
     private(set) var blamesOfHeardCarriers: Set<String> = []
 
     private var lastDeliveries: [String: Int64] = [:]
-    private var service: ProbedService
-    private var connections = Connections()
-    /// When the detector stopped, and when it starts again.
-    private var downtime: Range<Int64>?
-    private var lastDescriptor: Int32 = 0
+    /// For each node, when the first level has last suspected it.
+    private var suspicions: [String: Int64] = [:]
+    private let service: SimulatedService
+    /// Nil while the detector runs.
+    private var nextStart: Int64?
     private var random: SplitMix64
 
-    init(_ links: [CarrierLink], hold: HoldRule?, seed: UInt64) {
-        var rules = RuleTable()
-        rules.all.hold = hold
+    init(_ links: [CarrierLink], hold: HoldRule?, seed: UInt64) throws {
+        var configuration = ServiceConfiguration()
+        configuration.model = .adaptive()
+        configuration.suspicion.hold = hold
         self.links = links
-        service = ProbedService(IncidentSettings(), rules: rules, at: Instant(nanoseconds: now))
+        service = try SimulatedService(
+            configuration, clock: SimulatedClock(at: Instant(nanoseconds: now)), isPrompt: true)
         random = SplitMix64(seed: seed)
+        service.onIncident = { [unowned self] in changes.append($0) }
+        service.onEvent = { [unowned self] event in
+            guard case .transition(let change) = event, change.level == "suspect", change.to == .suspected else {
+                return
+            }
+            suspicions["\(change.group)/\(change.node)"] = service.now.nanoseconds
+        }
     }
 
-    var openIncidents: [Incident] { service.tracker.open }
+    var openIncidents: [Incident] { service.run?.openIncidents ?? [] }
 
-    func lastSuspicion(of node: CarriedNode) -> Int64? { service.suspicions[node.name]?.nanoseconds }
+    func lastSuspicion(of node: CarriedNode) -> Int64? { suspicions[node.name] }
 
     func restartDetector(after time: Int64) {
-        downtime = now..<now + time
-        connections = Connections()
+        service.stop()
+        nextStart = now + time
         for link in links { link.noteEndOfDetector() }
     }
 
@@ -50,38 +60,27 @@ final class CarrierWorld {
         let end = now + time
         while now < end {
             now += Self.step
-            if let downtime, now >= downtime.upperBound {
-                self.downtime = nil
-                try service.restart(
-                    after: Instant(nanoseconds: downtime.lowerBound), at: Instant(nanoseconds: now), restoresNodes: true
-                )
+            service.run(until: Instant(nanoseconds: now))
+            if now >= nextStart ?? .max {
+                nextStart = nil
+                try service.start()
             }
             turn()
         }
     }
 
     private func turn() {
-        let instant = Instant(nanoseconds: now)
-        var events: [Connections.Change] = []
         for link in links {
+            let declaration: CarrierDeclaration? = link.role == .program ? nil : link.isRelay ? .relay : .prober
             let (deliveries, closed) = link.step(at: now, random: &random) {
-                guard downtime == nil else { return nil }
-                lastDescriptor += 1
-                let id = Connections.ConnectionID(socket: 0, descriptor: lastDescriptor)
-                events.append(.opened(id))
-                return id
+                service.connect(from: link.address, as: declaration)
             }
-            events += closed.map(Connections.Change.closed)
-            guard let id = link.connection else { continue }
-            let sender = Connections.Sender(address: link.address, isCarrier: link.role != .program)
-            for delivery in deliveries { receive(delivery, at: id, from: sender) }
+            closed.forEach(service.close)
+            guard let connection = link.connection else { continue }
+            for delivery in deliveries { send(delivery, through: connection) }
             if !deliveries.isEmpty { lastDeliveries[link.address] = now }
         }
-        guard downtime == nil else { return }
-        service.advance(to: instant)
-        service.update(&connections, after: events, at: instant)
-        changes += service.dequeueChanges()
-        _ = service.dequeueVerdicts()
+        service.turn()
         for node in openIncidents.lazy.flatMap(\.nodes) { lastInIncident[node] = now }
         for (address, time) in lastDeliveries where now - time == Self.step {
             let blames = openIncidents.map(\.summary).filter { $0.contains("at \(address) is silent") }
@@ -89,24 +88,14 @@ final class CarrierWorld {
         }
     }
 
-    /// As `HeartbeatIntake` does it.
-    private func receive(
-        _ delivery: CarrierLink.Delivery, at id: Connections.ConnectionID, from sender: Connections.Sender
-    ) {
-        let instant = Instant(nanoseconds: now)
-        let node = delivery.node.announcement
-        if service.hasStalledCarriers { connections.carriers.noteFrame(at: id) }
+    private func send(_ delivery: CarrierLink.Delivery, through connection: SimulatedConnection) {
         switch delivery.frame {
         case .heartbeat(let heartbeat, let announces):
-            guard announces else { return service.receive(heartbeat, at: instant) }
-            service.receive(heartbeat, of: node, at: instant)
+            service.send(heartbeat, of: announces ? delivery.node.announcement : nil, through: connection)
         case .ping(let ping):
-            service.receive(ping, at: instant)
+            for frame in ping.frames { service.send(frame, through: connection) }
             if ping.report == .failed { receivedFailures[delivery.node.name, default: 0] += 1 }
-            return connections.note(pingOf: node.key, at: id, from: sender)
-        case .error(let reason): service.receive(sideFrame: reason.frame, at: instant)
+        case .error(let reason): service.send(reason.frame, through: connection)
         }
-        connections.carriers.noteFrame(at: id)
-        if !connections.isKnown(node.key, at: id) { connections.note(node.key, at: id, from: sender) }
     }
 }

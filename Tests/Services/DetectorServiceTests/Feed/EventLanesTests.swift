@@ -5,7 +5,7 @@ import Testing
 @testable import PhiDetectorService
 
 @Suite struct `What waits for the event publisher` {
-    private let refusal = EventPublisherInput.Answered.reply(
+    private let refusal = Feed.Input.Answered.reply(
         Reply(content: .refusal(ControlError(.refused, "no")), sink: ReplySink { _ in }))
     private func event(_ code: Notice.Code) -> Event {
         .notice(Notice(code: code, key: NodeKey(rawValue: 1), node: nil, incarnation: 1, at: .seconds(0)))

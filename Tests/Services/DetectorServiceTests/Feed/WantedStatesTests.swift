@@ -53,7 +53,7 @@ import Testing
                 if !wanted.isDisjoint(with: [change.from, change.to]) { expected.append(event.json) }
             }
             let isTimeUp = Int.random(in: 0..<5, using: &random) == 0
-            waiting.answer(from: log, isTimeUp: isTimeUp)
+            for reply in waiting.answer(from: log, isTimeUp: isTimeUp) { reply.deliver() }
             guard isTimeUp || !expected.isEmpty else {
                 #expect(replies.take().isEmpty)
                 continue
@@ -77,7 +77,7 @@ import Testing
         let query = EventQuery(.news, since: 0, epoch: 6)
         for _ in 0..<WaitingSubscribers.capacity { try waiting.add(query, rights: nil, sink: replies.sink) }
         #expect(throws: ControlError.self) { try waiting.add(query, rights: nil, sink: replies.sink) }
-        waiting.answer(from: EventLog(epoch: 7, capacity: 1), isTimeUp: false)
+        for reply in waiting.answer(from: EventLog(epoch: 7, capacity: 1), isTimeUp: false) { reply.deliver() }
         #expect(replies.take() == Array(repeating: nil, count: WaitingSubscribers.capacity))
         try waiting.add(query, rights: nil, sink: replies.sink)
     }

@@ -9,6 +9,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 @Suite(.timeLimit(.minutes(5))) struct `A Swift client of two detectors` {
     @Test func `keeps its members, its events, and its requests when the first one stops`() async throws {
@@ -69,14 +70,12 @@ import Testing
 
     @Test func `claims no more time of listening than has passed`() throws {
         let start = Instant.seconds(1000)
-        let service = ServedFleet(epoch: 1, capacity: 10, at: start)
+        let service = try SimulatedService(keepingEvents: 10, at: start)
         for second in 0...2 {
-            service.advance(to: start + .seconds(second))
-            let inbox = Inbox()
-            try service.ask(MembersQuery(), into: inbox)
-            let json = try #require(inbox.reply.withLock { $0 })
-            let header = try WireJSON.decode(ControlReply<MembersPage.Header>.self, from: json).ok
-            #expect(header?.listeningSeconds == Double(second))
+            service.run(until: start + .seconds(second))
+            let inbox = service.ask(.members(MembersQuery()))
+            service.turn()
+            #expect(try inbox.page()?.header.listeningSeconds == Double(second))
         }
     }
 }

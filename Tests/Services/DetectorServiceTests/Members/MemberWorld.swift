@@ -5,14 +5,14 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiClient
+@testable import WholeServiceTests
 
 /// Processes that die, restart, freeze, are paused, and change their labels, a detector that restarts, and a reader that naps. A step is a second.
 struct MemberWorld {
     private var random: SplitMix64
     private var now = Instant.seconds(1000)
-    private var service: ServedFleet
+    private let service: SimulatedService
     private var downSince: Instant?
-    private let capacity: Int
     private let pageSize: Int
     private var membership: Membership
     /// Nil unless a request is open.
@@ -24,9 +24,9 @@ struct MemberWorld {
 
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
-        capacity = random.chance(0.5) ? 100_000 : .random(in: 3...40, using: &random)
+        let capacity = random.chance(0.5) ? 100_000 : .random(in: 3...40, using: &random)
         pageSize = random.chance(0.5) ? 1000 : .random(in: 1...8, using: &random)
-        service = ServedFleet(epoch: 1, capacity: capacity, at: now)
+        service = try SimulatedService(keepingEvents: capacity, at: now)
         let zone = random.chance(0.3) ? "a" : nil
         let level = random.chance(0.3) ? "evict" : nil
         judge = MemberJudge(zone: zone, missesNoEvent: capacity > 40)
@@ -44,11 +44,11 @@ struct MemberWorld {
         for _ in 0..<60 {
             try step()
             try disturbNodes()
-            disturbObservers()
+            try disturbObservers()
         }
         napEnd = now
         now = now + .seconds(1)
-        startDetector()
+        try startDetector()
         for index in judge.lives.indices { judge.lives[index].frozenUntil = now }
         for _ in 0..<MemberJudge.secondsToSettle { try step() }
         try judge.requireSettled()
@@ -78,33 +78,35 @@ struct MemberWorld {
                 judge.lives[index].wasFrozen = true
             case 6: judge.lives[index].announcement = try announcement(of: node, index)
             case 7...8 where downSince == nil:
-                try service.pause(PauseRequest(node, for: .seconds(.random(in: 1...300, using: &random))), at: now)
-            case 9 where downSince == nil: service.resume(node, at: now)
+                let pause = try PauseRequest(node, for: .seconds(.random(in: 1...300, using: &random)))
+                try service.command(.pause(pause), ifItKnows: node)
+            case 9 where downSince == nil: try service.command(.resume(.node(node)), ifItKnows: node)
             default: break
             }
         }
     }
 
-    private mutating func disturbObservers() {
+    private mutating func disturbObservers() throws {
         if random.chance(0.06) { napEnd = now + .seconds(.random(in: 1...20, using: &random)) }
         if downSince != nil, random.chance(0.3) {
             if random.chance(0.2) { now = now + .seconds(3600) }
-            startDetector()
+            try startDetector()
         } else if downSince == nil, random.chance(0.03) {
-            service.advance(to: now)
+            service.run(until: now)
+            if random.chance(0.5) { service.stop() } else { service.kill() }
             downSince = now
             inbox = nil
         }
     }
 
-    private mutating func startDetector() {
-        guard let end = downSince.take() else { return }
+    private mutating func startDetector() throws {
+        guard downSince.take() != nil else { return }
         if random.chance(0.5) {
-            service = service.restarted(after: end, at: now)
-        } else {
-            service = ServedFleet(epoch: UInt64(now.nanoseconds / 1_000_000), capacity: capacity, at: now)
+            service.loseState()
             judge.noteLostState()
         }
+        service.run(until: now)
+        try service.start()
     }
 
     private mutating func announcement(of node: NodeIdentity, _ index: Int) throws -> NodeAnnouncement {
@@ -134,14 +136,16 @@ struct MemberWorld {
         var heartbeat = heartbeat(of: life)
         heartbeat.report = report
         if report == .leaving { heartbeat.sequence += 1 }
-        service.receive(heartbeat, of: life.announcement, at: now)
+        service.run(until: now)
+        service.send(heartbeat, of: life.announcement)
+        service.turn()
         judge.noteHeard(index, report)
     }
 
     private mutating func step() throws {
         now = now + .seconds(1)
         for index in judge.lives.indices where judge.lives[index].isAlive { beat(index) }
-        if downSince == nil { service.advance(to: now) }
+        service.run(until: now)
         if now >= napEnd { try read() }
     }
 
@@ -149,17 +153,14 @@ struct MemberWorld {
     private mutating func read() throws {
         guard downSince == nil else { return try note(membership.noteSilence("away"), after: Array("null".utf8)) }
         for _ in 0..<Int.random(in: 1...3 + judge.lives.count / 8, using: &random) {
-            let open = inbox ?? Inbox()
             var query = membership.query
             query.limit = pageSize
-            if inbox == nil { try service.ask(query, into: open) }
+            let open = inbox ?? service.ask(.members(query))
             inbox = open
-            guard let json = open.reply.withLock({ $0 }) else { return }
+            service.turn()
+            guard let json = open.json, let page = try open.page() else { return }
             inbox = nil
-            let reply = try #require(EventsReply(json))
-            let header = try #require(
-                try WireJSON.decode(ControlReply<MembersPage.Header>.self, from: reply.frameJSON).ok)
-            try note(membership.apply(MembersPage(header, eventsOf: reply)), after: json)
+            try note(membership.apply(page), after: json)
         }
     }
 

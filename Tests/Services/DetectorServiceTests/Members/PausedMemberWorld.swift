@@ -6,6 +6,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiClient
+@testable import WholeServiceTests
 
 /// Workers that die, hang, and write checkpoints, under pauses and windows, behind a network or a relay that fails. A step is a second.
 ///
@@ -21,6 +22,7 @@ struct PausedMemberWorld {
         var incarnation: UInt32 = 1
         var sequence: UInt32 = 0
         var isKilled = false
+        var connection: SimulatedConnection?
         var silentUntil = Instant.seconds(0)
         var endOfOwnPause = Instant.seconds(0)
         /// Nil unless the detector knows that its connection has closed.
@@ -34,15 +36,17 @@ struct PausedMemberWorld {
         var membership: Membership
         var names: Set<String> = []
         var isLive = false
+        /// A request without news waits for the next beacon.
+        var openRequest: Inbox?
     }
 
     private var random: SplitMix64
     private let level: Int
     private var now = Instant.seconds(1000)
-    private var service: ServedFleet
+    private let service: SimulatedService
     private var workers: [Worker]
-    /// Nil if the workers send directly.
-    private var relay: CarrierConnection?
+    private let hasRelay: Bool
+    private var relay: SimulatedConnection?
     private var cutUntil = Instant.seconds(0)
     /// The paused workers that were healthy, as at least two others were, when the present cut began.
     private var protected: Set<String> = []
@@ -59,21 +63,24 @@ struct PausedMemberWorld {
         level = random.chance(0.3) ? 1 : 0
         let window = MaintenanceWindow(
             nodes: NodeSelection(), schedule: try CronSchedule(parsing: "*/2 * * * *"), duration: .seconds(70))
-        service = ServedFleet(
-            epoch: 1, capacity: random.chance(0.5) ? 100_000 : 30, windows: random.chance(0.5) ? [window] : [], at: now)
+        service = try SimulatedService(
+            keepingEvents: random.chance(0.5) ? 100_000 : 30, windows: random.chance(0.5) ? [window] : [], at: now)
         workers = try (0..<1 + Int(seed % 7)).map {
             Worker(identity: try NodeIdentity(group: "workers", name: "n\($0)"))
         }
         prompt = Reader(membership: Membership(of: NodeSelection(), level: Level.standard[level].name))
         napping = prompt
-        if random.chance(0.3) { relay = connection(1) }
+        hasRelay = random.chance(0.3)
     }
 
     mutating func run() throws {
         for second in 0..<300 {
             now = now + .seconds(1)
+            service.run(until: now)
+            try judgePromptReader()
             for index in workers.indices { try beat(index) }
-            service.advance(to: now)
+            // The return of a paused node shows within a quarter of a second.
+            service.run(until: now + .milliseconds(300))
             try judgePromptReader()
             try judgeOtherReaders()
             guard second > 20, now > cutUntil else { continue }
@@ -89,13 +96,13 @@ struct PausedMemberWorld {
         workers[index].sequence += 1
         let worker = workers[index]
         guard !worker.isKilled, now >= worker.silentUntil, now >= cutUntil else { return workers[index].beatsInRow = 0 }
-        if now < worker.endOfOwnPause { resume(index) }
+        if now < worker.endOfOwnPause { try resume(index) }
         let key = NodeKey(of: worker.identity)
         let heartbeat = Heartbeat(
             key: key, incarnation: worker.incarnation, sequence: worker.sequence, sent: now.nanoseconds,
             announcedInterval: .seconds(1))
-        service.receive(heartbeat, of: try NodeAnnouncement(identity: worker.identity, labels: [:]), at: now)
-        if let relay { service.apply(.carrier(.carried([key], by: relay), at: now), at: now) }
+        let node = try NodeAnnouncement(identity: worker.identity, labels: [:])
+        service.send(heartbeat, of: node, through: connection(of: index))
         workers[index].lastHeard = now
         workers[index].beatsInRow += 1
         workers[index].isHeardSinceLoss = true
@@ -109,23 +116,23 @@ struct PausedMemberWorld {
             note("\(worker.identity) is killed")
             workers[index].isKilled = true
             // A silent worker may have no connection to this run of the detector.
-            guard relay == nil, worker.lastHeard > detectorStart else { return }
+            guard service.isOpen(worker.connection) else { return }
             workers[index].closedAt = now
-            service.apply(.closing(ClosedConnection(nodes: [NodeKey(of: worker.identity)]), at: now), at: now)
+            service.close(worker.connection)
         case 1 where worker.beatsInRow > 0:
             workers[index].silentUntil = now + time(2...60)
             note("\(worker.identity) hangs until \(workers[index].silentUntil)")
         case 2...3:
             let length = time(2...90)
             note("\(worker.identity) is paused for \(length)")
-            try service.pause(PauseRequest(worker.identity, for: length), at: now)
-        case 4: resume(index)
+            try service.command(.pause(PauseRequest(worker.identity, for: length)), ifItKnows: worker.identity)
+        case 4: try resume(index)
         case 5 where worker.beatsInRow > 0:
             let length = time(5...70)
             workers[index].endOfOwnPause = now + length
             workers[index].silentUntil = now + time(2...70)
             note("\(worker.identity) pauses itself for \(length), and is busy until \(workers[index].silentUntil)")
-            try service.pause(PauseRequest(.node(worker.identity), for: length, isOwn: true), at: now)
+            try service.command(.pause(PauseRequest(.node(worker.identity), for: length, isOwn: true)))
         case 6...9 where worker.isKilled:
             note("\(worker.identity) starts")
             workers[index].isKilled = false
@@ -141,23 +148,25 @@ struct PausedMemberWorld {
         case 0...1:
             let length = time(10...120)
             note("all are paused for \(length)")
-            try service.pause(
-                PauseRequest(.all(NodeSelection(groups: ["workers"], nodes: [], labels: [])), for: length), at: now)
+            let all = try NodeSelection(groups: ["workers"], nodes: [], labels: [])
+            guard workers.contains(where: { service.status(of: $0.identity) != nil }) else { return }
+            try service.command(.pause(PauseRequest(.all(all), for: length)))
         case 2...3:
             cutUntil = now + time(5...15)
             note("the path fails until \(cutUntil)")
             let healthy = workers.filter { $0.beatsInRow > 15 && !$0.isKilled && $0.silentUntil <= now }
-            if healthy.count >= 3 { protected = Set(healthy.map(\.identity).filter(service.isPaused).map(\.name)) }
-            guard let closed = relay, random.chance(0.5) else { return }
-            service.apply(.carrier(.closed(closed.id), at: now), at: now)
-            relay = connection(closed.id + 1)
+            if healthy.count >= 3 { protected = Set(healthy.map(\.identity).filter(isPaused).map(\.name)) }
+            if random.chance(0.5) { service.close(relay) }
         case 4...5:
             note("the detector restarts")
-            service.advance(to: now)
+            service.turn()
             try judgePromptReader()
-            let end = now
+            service.stop()
             now = now + time(1...10)
-            service = service.restarted(after: end, at: now)
+            service.run(until: now)
+            try service.start()
+            prompt.openRequest = nil
+            napping.openRequest = nil
             detectorStart = now
             for index in workers.indices { workers[index].closedAt = nil }
             for index in workers.indices { workers[index].beatsInRow = 0 }
@@ -165,15 +174,24 @@ struct PausedMemberWorld {
         }
     }
 
-    private mutating func resume(_ index: Int) {
+    private mutating func resume(_ index: Int) throws {
         note("\(workers[index].identity) is resumed")
         workers[index].endOfOwnPause = min(now, workers[index].endOfOwnPause)
-        service.resume(workers[index].identity, at: now)
+        try service.command(.resume(.node(workers[index].identity)), ifItKnows: workers[index].identity)
     }
 
-    private func connection(_ id: UInt64) -> CarrierConnection {
-        CarrierConnection(id: id, carrier: Carrier(keyName: nil, address: "10.0.0.5"), since: now)
+    private mutating func connection(of index: Int) -> SimulatedConnection? {
+        if hasRelay {
+            if !service.isOpen(relay) { relay = service.connect(from: "10.0.0.5", as: .relay) }
+            return relay
+        }
+        if !service.isOpen(workers[index].connection) {
+            workers[index].connection = service.connect(from: "10.0.1.\(index)")
+        }
+        return workers[index].connection
     }
+
+    private func isPaused(_ node: NodeIdentity) -> Bool { service.status(of: node)?.pause != nil }
 
     private mutating func time(_ seconds: ClosedRange<Int>) -> Duration {
         .seconds(Int.random(in: seconds, using: &random))
@@ -198,7 +216,8 @@ struct PausedMemberWorld {
         }
         for index in workers.indices {
             let worker = workers[index]
-            workers[index].timeout = service.timeout(of: worker.identity, level: level, at: now) ?? .seconds(600)
+            let timeout = service.status(of: worker.identity)?.levels[level].timeout
+            workers[index].timeout = timeout.map { .nanoseconds($0) } ?? .seconds(600)
             guard prompt.names.contains(worker.identity.name) else {
                 try require(worker.lastHeard < now, "\(worker.identity) is heard, and is no member")
                 continue
@@ -211,12 +230,12 @@ struct PausedMemberWorld {
         let worker = workers[index]
         // A new life may have been heard in the same step.
         if worker.lastHeard < now { workers[index].isHeardSinceLoss = false }
-        let isPaused = service.isPaused(worker.identity)
+        let isPaused = isPaused(worker.identity)
         if isPaused { lossesInPauses += 1 }
         // A closed connection is that of a killed life, even if its successor has started.
         guard !worker.isKilled, worker.closedAt == nil else { return }
-        try require(now >= worker.endOfOwnPause, "\(worker.identity) is lost in its own pause")
-        try require(now - worker.lastHeard >= worker.timeout, "\(worker.identity) is lost before its timeout")
+        try require(service.now >= worker.endOfOwnPause, "\(worker.identity) is lost in its own pause")
+        try require(service.now - worker.lastHeard >= worker.timeout, "\(worker.identity) is lost before its timeout")
         let isLostToCut = isPaused && protected.contains(worker.identity.name)
         try require(!isLostToCut, "\(worker.identity) is lost because the path has failed")
     }
@@ -251,9 +270,12 @@ struct PausedMemberWorld {
         for _ in 0..<1000 {
             var query = reader.membership.query
             query.limit = pageSize
-            let page = try service.page(for: query)
+            let request = reader.openRequest ?? service.ask(.members(query))
+            reader.openRequest = request
+            service.turn()
+            guard let page = try request.page() else { break }
+            reader.openRequest = nil
             changes += reader.membership.apply(page)
-            if !page.header.more { break }
         }
         for change in changes {
             switch change {
@@ -272,6 +294,6 @@ struct PausedMemberWorld {
     private func require(_ holds: Bool, _ problem: @autoclosure () -> String) throws {
         guard !holds else { return }
         let history = story.suffix(25).joined(separator: "\n")
-        try #require(holds, "\(now), level \(level), relay \(relay != nil): \(problem())\n\(history)")
+        try #require(holds, "\(now), level \(level), relay \(hasRelay): \(problem())\n\(history)")
     }
 }

@@ -1,19 +1,21 @@
+import PhiRequests
+import PhiTestSupport
 import Testing
 
 @testable import PhiAccrual
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 @Suite struct `What was learned about nodes` {
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
     @Test func `is written a few times an hour for healthy, lossy, paused, and long dead nodes`() throws {
-        var fleet = try PersistedFleet(intervals: [1, 1, 1, 5, 30, 60, 86_400])
+        let fleet = try SteadyNodes(intervals: [1, 1, 1, 5, 30, 60, 86_400])
         fleet.nodes[6].isJob = true
         fleet.nodes[2].lossPeriod = 17
         fleet.nodes[2].next = at(500)
         fleet.run(for: .seconds(600))
-        var events: [Event] = []
-        fleet.detector.pause(fleet.nodes[0].key, Pause(until: at(86_400_000), reason: ""), at: fleet.now, into: &events)
+        try fleet.service.command(.pause(PauseRequest(fleet.nodes[0].identity, for: .seconds(85_000))))
         for index in 0...1 { fleet.nodes[index].isAlive = false }
         fleet.run(for: .seconds(3300))
         let before = fleet.writes
@@ -21,11 +23,11 @@ import Testing
         #expect((3 * 7...4 * 7).contains(fleet.writes - before))
     }
 
-    @Test(arguments: 0..<24 as Range<UInt64>)
+    @Test(arguments: seeds(24, quickly: 4))
     func `lets a detector that is killed again and again find the dead nodes, and only those`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         func seconds(_ range: ClosedRange<Int>) -> Duration { .seconds(Int.random(in: range, using: &random)) }
-        var fleet = try PersistedFleet(intervals: [1, 2, 5, 10, 30, 60, 120, 120].shuffled(using: &random))
+        let fleet = try SteadyNodes(intervals: [1, 2, 5, 10, 30, 60, 120, 120].shuffled(using: &random))
         fleet.run(for: seconds(900...2400))
         fleet.nodes[7].interval = seconds(1...100)
         fleet.run(for: .seconds(140))
@@ -35,7 +37,7 @@ import Testing
         for index in 0..<3 { fleet.nodes[index].isAlive = false }
         while (0..<3).contains(where: { observed < fleet.timeout(of: $0) + .seconds(1) }) {
             let timeouts = fleet.nodes.indices.map(fleet.timeout)
-            fleet.kill(for: seconds(1...3))
+            try fleet.kill(for: seconds(1...3))
             for index in fleet.nodes.indices where fleet.nodes[index].interval > .seconds(20) {
                 #expect((0.5...2).contains(fleet.timeout(of: index) / timeouts[index]))
             }
@@ -47,10 +49,25 @@ import Testing
         #expect(fleet.suspected == dead)
     }
 
+    @Test(arguments: 1...3) func `is not needed to find a node that has died after its first heartbeat`(kills: Int)
+        throws
+    {
+        let fleet = try SteadyNodes(intervals: [1])
+        fleet.nodes[0].next = at(1010)
+        fleet.run(for: .milliseconds(1011))
+        fleet.nodes[0].isAlive = false
+        for _ in 0..<kills {
+            try fleet.kill(for: .seconds(1))
+            fleet.run(for: .seconds(29))
+        }
+        fleet.run(for: .seconds(40))
+        #expect(fleet.suspected.count == 1)
+    }
+
     @Test func `is rarely written for a slow node that a restarted detector has not heard yet`() throws {
-        var fleet = try PersistedFleet(intervals: [86_400])
+        let fleet = try SteadyNodes(intervals: [86_400])
         fleet.run(for: .seconds(60))
-        fleet.kill(for: .seconds(1))
+        try fleet.kill(for: .seconds(1))
         fleet.run(for: .seconds(3600))
         let before = fleet.writes
         fleet.run(for: .seconds(3600))
@@ -58,17 +75,17 @@ import Testing
     }
 
     @Test func `has a new pace within a pass`() throws {
-        var fleet = try PersistedFleet(intervals: [1])
+        let fleet = try SteadyNodes(intervals: [1])
         fleet.run(for: .seconds(1300))
         fleet.nodes[0].interval = .seconds(60)
         fleet.run(for: .seconds(12))
-        fleet.kill(for: .seconds(1))
+        try fleet.kill(for: .seconds(1))
         #expect(fleet.timeout(of: 0) > .seconds(60))
     }
 
     @Test func `excuses only a run that was due while no detector listened`() throws {
         for isExcused in [false, true] {
-            var fleet = try PersistedFleet(intervals: [3600])
+            let fleet = try SteadyNodes(intervals: [3600])
             fleet.nodes[0].isJob = true
             fleet.nodes[0].next = at(600_000)
             fleet.run(for: .seconds(3 * 3600))
@@ -76,7 +93,7 @@ import Testing
             let margin = fleet.timeout(of: 0) - .seconds(3600)
             fleet.run(for: isExcused ? .seconds(570) : .seconds(630) + margin / 3)
             try #require(fleet.suspected.isEmpty)
-            fleet.kill(for: .seconds(isExcused ? 100 : 2))
+            try fleet.kill(for: .seconds(isExcused ? 100 : 2))
             fleet.run(for: .seconds(3000))
             #expect(fleet.suspected.isEmpty == isExcused)
         }
@@ -99,7 +116,7 @@ import Testing
     func `is urgent for a new node, a goodbye, and a return`(from: Verdict, to: Verdict, isUrgent: Bool) throws {
         let evidence = Evidence(
             phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0)
-        var fleet = try PersistedFleet(intervals: [1])
+        let fleet = try SteadyNodes(intervals: [1])
         fleet.run(for: .seconds(1))
         var schedule = LearnedStateSchedule(unpersisted: [], firstSlot: 1, at: at(0))
         schedule.note(
@@ -107,7 +124,8 @@ import Testing
                 node: fleet.nodes[0].identity, incarnation: 1, life: 1, level: 0,
                 effectivePolicy: .init(policy: .phi(8)), from: from,
                 to: to, at: at(0), evidence: evidence))
-        let page = schedule.nextPage(of: fleet.detector.inspector, count: 1, at: fleet.now)
+        let detector = try #require(fleet.service.run).detection.fleet.detector
+        let page = schedule.nextPage(of: detector.inspector, count: 1, at: fleet.service.now)
         #expect(page.nodes.count == (isUrgent ? 1 : 0))
     }
 

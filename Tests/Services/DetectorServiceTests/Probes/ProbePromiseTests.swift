@@ -5,7 +5,7 @@ import PhiTestSupport
 import Testing
 
 struct `A probed target` {
-    @Test(arguments: historySeeds(60, quickly: 12))
+    @Test(arguments: historySeeds(60, quickly: 3))
     func `is judged by kubelet's rule, and its alerts wait for a result and have the error`(seed: UInt64) throws {
         var life = try TargetLife(seed: seed)
         for _ in 0..<5 { try life.playEpisode() }

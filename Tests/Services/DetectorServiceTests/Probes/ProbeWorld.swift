@@ -1,8 +1,11 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 import PhiIncidents
 import PhiProbes
 import PhiTestSupport
+
+@testable import WholeServiceTests
 
 /// One server, its prober, and a detector with its incidents, in virtual time. Times are nanoseconds.
 final class ProbeWorld {
@@ -33,8 +36,7 @@ final class ProbeWorld {
     private let plan: ProbePlan
     private var prober: ProbedFleet?
     private var answers: [(at: Int64, request: Int)] = []
-    private var service: ProbedService
-    private var isDetectorRunning = true
+    private let service: SimulatedService
     private var isSubscribed = true
     /// What `NodeHeartbeats` keeps of the node.
     private var announcement: NodeAnnouncement?
@@ -46,15 +48,22 @@ final class ProbeWorld {
         var plan = ProbePlan()
         plan.targets = [target]
         self.plan = plan
-        var settings = IncidentSettings()
-        settings.waits.stated[.everyone] = wait
-        service = ProbedService(settings, at: Instant(nanoseconds: now))
+        var configuration = ServiceConfiguration()
+        configuration.model = .adaptive()
+        configuration.incidents.waits.stated[.everyone] = wait
+        service = try SimulatedService(
+            configuration, clock: SimulatedClock(at: Instant(nanoseconds: now)), isPrompt: true)
+        service.onIncident = { [unowned self] in changes.append((service.now.nanoseconds, $0)) }
+        service.onEvent = { [unowned self] event in
+            guard case .transition(let change) = event, change.level == "suspect" else { return }
+            verdicts.append((service.now.nanoseconds, change.to))
+        }
         try startProber()
     }
 
     private var instant: Instant { Instant(nanoseconds: now) }
     private var period: Int64 { plan.targets[0].probe.period.nanoseconds }
-    var openIncidents: [Incident] { service.tracker.open }
+    var openIncidents: [Incident] { service.run?.openIncidents ?? [] }
 
     private func startProber() throws {
         prober = try ProbedFleet(plan, maxTargets: 100, at: now, civilOffset: .days(20_000))
@@ -66,23 +75,20 @@ final class ProbeWorld {
     func restart(_ kind: Restart) throws {
         let start = instant
         isSubscribed = false
-        isDetectorRunning = kind == .prober || kind == .relay
+        let isDetectorRunning = kind == .prober || kind == .relay
+        if !isDetectorRunning { service.stop() }
+        if kind == .detectorWithoutState { service.loseState() }
         if kind == .prober || kind == .proberAndDetector {
             prober = nil
             answers = []
         }
         run(for: isDetectorRunning ? .milliseconds(150) : .seconds(8))
-        if kind == .detectorWithoutState {
-            service = ProbedService(service.tracker.settings, at: instant)
-        } else if !isDetectorRunning {
-            try service.restart(after: start, at: instant)
-        }
-        isDetectorRunning = true
+        try service.start()
         isSubscribed = true
         restarts.append((kind, start.nanoseconds...now))
         if prober == nil { try startProber() }
         repeatForNewSubscriber()
-        advanceDetector()
+        service.turn()
     }
 
     /// A reload removes the target, and another one adds it again after this time.
@@ -97,22 +103,16 @@ final class ProbeWorld {
     func run(for time: Int64) {
         let end = now + time
         while true {
-            let deadline = isDetectorRunning ? service.nextDeadline?.nanoseconds : nil
-            let next = min(answers.map(\.at).min() ?? .max, prober?.nextInstant() ?? .max, deadline ?? .max)
+            let next = min(answers.map(\.at).min() ?? .max, prober?.nextInstant() ?? .max)
             now = max(now, min(next, end))
+            service.run(until: instant)
             guard next <= end else { return }
             while let index = answers.firstIndex(where: { $0.at <= now }) { answer(answers.remove(at: index).request) }
             prober?.expire(at: now)
             while prober?.beginNext(at: now) == true {}
             perform()
-            if isDetectorRunning { advanceDetector() }
+            service.turn()
         }
-    }
-
-    private func advanceDetector() {
-        service.advance(to: instant)
-        verdicts += service.dequeueVerdicts().map { (now, $0) }
-        changes += service.dequeueChanges().map { (now, $0) }
     }
 
     private func answer(_ index: Int) {
@@ -165,10 +165,10 @@ final class ProbeWorld {
     private func deliverLastHeartbeat() {
         guard isSubscribed, let lastHeartbeat, let announcement else { return }
         if lastHeartbeat.report == .alive { deliver(sideFrame: description?.frame) }
-        service.receive(lastHeartbeat, of: announcement, at: instant)
+        service.send(lastHeartbeat, of: announcement)
     }
 
     private func deliver(sideFrame: [UInt8]?) {
-        if isSubscribed, let sideFrame { service.receive(sideFrame: sideFrame, at: instant) }
+        if isSubscribed, let sideFrame { service.send(sideFrame, through: nil) }
     }
 }

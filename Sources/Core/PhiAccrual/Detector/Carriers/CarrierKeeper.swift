@@ -130,6 +130,8 @@ extension CarrierTable.Entry {
 extension Inspector {
     /// The carriers whose nodes are held at present. Their groups are among the detector's `heldGroups`.
     package var heldCarriers: [HeldCarrier] { holds.active.compactMap(\.carrier) }
+    /// The `id` of a carrier's connection; nil if that has closed.
+    package func connection(of carrier: Carrier) -> UInt64? { nodes.carriers.entry(named: carrier)?.connection }
     /// Rises whenever the outage of a carrier may have excused a run.
     package var downtimesOfJobs: UInt64 { nodes.carriers.downtimesOfJobs }
 }

@@ -70,6 +70,7 @@ struct CarrierTable: Sendable {
     }
     func number(ofConnection id: UInt64) -> Number? { openConnections[id] }
     func entry(of slot: Int) -> Entry? { number(of: slot).flatMap { entries[$0] } }
+    func entry(named carrier: Carrier) -> Entry? { entries.values.first { $0.carrier == carrier } }
     func numbers(declaredAs carrier: Carrier) -> Set<Number> { numbersByDeclaration[carrier] ?? [] }
 
     /// Whether another entry has the same identity in events.
