@@ -34,6 +34,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
+    case service  // simulates an hour in which each part may fail, and asks what a user would ask: 8 times, or 2,000
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
     case store  // drives a state store through faults, beside a detector that never stops: 20 or 1,000 times

@@ -1,0 +1,256 @@
+import PhiAccrual
+import PhiConfiguration
+import PhiEvents
+import PhiRequests
+import Synchronization
+
+@testable import PhiClient
+@testable import PhiDetectorService
+@testable import PhiNotifications
+
+/// Plays a story: the senders, the operators, and a program that follows the members, around a detector with the default settings.
+final class StoryWorld {
+    /// A process that has a connection to the detector: a node, the relay, or the prober.
+    private struct Sender {
+        var connection: SimulatedConnection?
+        var trouble: Fault.Kind?
+    }
+    private struct Node {
+        let announcement: NodeAnnouncement
+        var incarnation: UInt32 = 1
+        var sequence: UInt32 = 0
+        var trouble: Fault.Kind?
+        /// The connection through which it has last announced itself.
+        var announcedAt: SimulatedConnection?
+    }
+    /// The jobs whose last ping the detector has acknowledged.
+    private final class Acknowledgements: Sendable { let jobs = Mutex<Set<Int>>([]) }
+
+    static let jobPeriod = 60
+    /// A sender tries for so many seconds to deliver a ping.
+    private static let pingPatience = 10
+    private static let start = Instant(nanoseconds: 0) + .seconds(3600)
+    private static let ticksPerSecond = 5
+
+    private let story: Story
+    private let service: SimulatedService
+    private var judge = UserJudge()
+    private var nodes: [Node]
+    private var senders: [Part: Sender] = [:]
+    private var detectorTrouble: Fault.Kind?
+    private var receiverTrouble: Fault.Kind?
+    private var unsentPings: [Int: (ping: Ping, until: Int)] = [:]
+    private let acknowledged = Acknowledgements()
+    private var openCommands: [(command: Command, inbox: Inbox)] = []
+    private var membership = Membership(of: NodeSelection(), level: nil)
+    private var memberRequest: (inbox: Inbox, since: Int)?
+    private var second = 0
+    /// Of the messages that the receiver has accepted.
+    private(set) var summaries: [String] = []
+
+    init(_ story: Story) throws {
+        var configuration = ServiceConfiguration()
+        var receiver = Receiver(.webhook, "http://receiver.invalid")
+        try receiver.complete()
+        configuration.notify = [receiver]
+        self.story = story
+        service = try SimulatedService(configuration, clock: SimulatedClock(at: Self.start), seed: story.seed)
+        nodes = try Cast.nodes.map { Node(announcement: try NodeAnnouncement(identity: $0, labels: [:])) }
+        service.deliver = { [unowned self] delivery in
+            guard receiverTrouble == nil else { return .unavailable("no answer") }
+            for message in delivery.messages { judge.note(message, at: second) }
+            summaries += delivery.messages.map(\.incident.summary)
+            return .accepted
+        }
+    }
+
+    /// - Parameter end: The second at which to break off.
+    /// - Returns: What a user would complain of.
+    func play(until end: Int = Story.length) throws -> [Complaint] {
+        for second in 0..<min(end, Story.length) {
+            self.second = second
+            try followFaults()
+            for command in story.commands where command.second == second { try carryOut(command) }
+            for tick in 0..<Self.ticksPerSecond {
+                for index in stride(from: tick, to: nodes.count, by: Self.ticksPerSecond) { act(index) }
+                service.run(until: Self.start + .seconds(second) + .seconds(tick + 1) / Self.ticksPerSecond)
+                try readMembers()
+            }
+            collectAnswers()
+            judge.endSecond(second, truth)
+        }
+        if end >= Story.length { judge.finish() }
+        return judge.complaints
+    }
+
+    private var truth: UserJudge.Truth {
+        let carriers = [Part.relay, .prober].map { senders[$0]?.trouble }
+        let ofCarriers = Cast.ways.map { $0 == .relayed ? carriers[0] : $0 == .probed ? carriers[1] : nil }
+        return UserJudge.Truth(
+            own: nodes.map(\.trouble), ofCarriers: ofCarriers, detector: detectorTrouble,
+            isReceiverUp: receiverTrouble == nil)
+    }
+
+    // MARK: Faults
+
+    /// If faults overlap, the earlier one decides.
+    private func trouble(of parts: Part...) -> Fault.Kind? {
+        story.faults.filter { $0.isActive(at: second) && parts.contains($0.part) }.min { $0.start < $1.start }?.kind
+    }
+
+    private func followFaults() throws {
+        guard second == 0 || story.faults.contains(where: { $0.isActive(at: second) != $0.isActive(at: second - 1) })
+        else {
+            return
+        }
+        receiverTrouble = trouble(of: .receiver)
+        try followDetector(trouble(of: .detector))
+        for carrier in [Part.relay, .prober] { follow(carrier, trouble(of: carrier)) }
+        for index in nodes.indices { follow(node: index, trouble(of: .node(index), .group(Cast.nodes[index].group))) }
+    }
+
+    private func followDetector(_ trouble: Fault.Kind?) throws {
+        let former = exchange(&detectorTrouble, with: trouble)
+        guard trouble != former else { return }
+        service.isFrozen = trouble == .hang
+        switch trouble {
+        case .crash: service.crash()
+        case .stop, .finish: service.stop()
+        case .hang, .cut, nil:
+            if former == .crash { service.kill() }
+            try service.start()
+            service.isFrozen = trouble == .hang
+        }
+    }
+
+    private func follow(_ carrier: Part, _ trouble: Fault.Kind?) {
+        guard trouble != senders[carrier]?.trouble else { return }
+        // A prober says goodbye for its targets. A relay only passes on what its nodes say.
+        if carrier == .prober, trouble == .stop {
+            for index in Cast.indices(of: carrier) { send(.leaving, of: index) }
+        }
+        if trouble == .crash || trouble == .stop { disconnect(carrier) }
+        senders[carrier, default: Sender()].trouble = trouble
+    }
+
+    private func follow(node index: Int, _ trouble: Fault.Kind?) {
+        let former = nodes[index].trouble
+        guard trouble != former else { return }
+        let way = Cast.ways[index]
+        let saysGoodbye = former == nil && (trouble == .stop || trouble == .finish)
+        // A target does not tell its prober that it was stopped. One that has finished is taken from the prober's list.
+        if saysGoodbye, way != .job, way != .probed || trouble == .finish { send(.leaving, of: index) }
+        if saysGoodbye, way == .job, trouble == .finish { queue(.leaving, of: index) }
+        if way == .direct, trouble == .crash || saysGoodbye { disconnect(.node(index)) }
+        nodes[index].trouble = trouble
+        guard way != .probed, former == .crash || former == .stop else { return }
+        nodes[index].incarnation = UInt32(second)
+        nodes[index].sequence = 0
+        nodes[index].announcedAt = nil
+    }
+
+    private func disconnect(_ part: Part) {
+        if detectorTrouble != .cut { service.close(senders[part]?.connection) }
+        senders[part]?.connection = nil
+    }
+
+    // MARK: Senders
+
+    private func act(_ index: Int) {
+        guard Cast.ways[index] == .job else {
+            if nodes[index].trouble == nil { send(.alive, of: index) }
+            // A process that hangs or is dead counts no heartbeats.
+            if nodes[index].trouble == nil || nodes[index].trouble == .cut { nodes[index].sequence += 1 }
+            return
+        }
+        if second % Self.jobPeriod == index {
+            let trouble = nodes[index].trouble
+            if trouble == nil || trouble == .crash { queue(trouble == nil ? .alive : .failed, of: index) }
+            if trouble == .hang { queue(.started, of: index) }
+            judge.noteRun(of: index, hasSucceeded: trouble == nil)
+        }
+        guard let unsent = unsentPings[index] else { return }
+        let isDelivered = acknowledged.jobs.withLock { $0.contains(index) }
+        if isDelivered || second > unsent.until {
+            judge.noteReport(of: index, isDelivered: isDelivered)
+            return unsentPings[index] = nil
+        }
+        guard detectorTrouble == nil || detectorTrouble == .hang else { return }
+        // The request waits in the system's queue until the detector runs again.
+        if detectorTrouble == .hang { unsentPings[index] = nil }
+        service.send(unsent.ping) { [acknowledged] _ in acknowledged.jobs.withLock { _ = $0.insert(index) } }
+    }
+
+    private func queue(_ report: Ping.Report, of index: Int) {
+        let interval = Duration.seconds(Self.jobPeriod).nanoseconds
+        let ping = Ping(report, of: nodes[index].announcement, interval: interval, reason: "exit status 1")
+        acknowledged.jobs.withLock { _ = $0.remove(index) }
+        unsentPings[index] = (ping, second + Self.pingPatience)
+    }
+
+    private func send(_ report: Heartbeat.Report, of index: Int) {
+        let way = Cast.ways[index]
+        let part: Part = way == .relayed ? .relay : way == .probed ? .prober : .node(index)
+        var sender = senders[part] ?? Sender()
+        guard sender.trouble == nil, detectorTrouble != .cut else { return }
+        if !service.isOpen(sender.connection) {
+            guard !service.isFrozen else { return }
+            let declaration: CarrierDeclaration? = way == .relayed ? .relay : way == .probed ? .prober : nil
+            let address = declaration.map { $0 == .relay ? "10.0.1.1" : "10.0.2.1" } ?? "10.0.0.\(index + 1)"
+            sender.connection = service.connect(from: address, as: declaration)
+            senders[part] = sender
+        }
+        guard let connection = sender.connection else { return }
+        let node = nodes[index]
+        // A prober numbers its heartbeats by the time, and has no lives.
+        var heartbeat = Heartbeat(
+            key: node.announcement.key, incarnation: way == .probed ? 0 : node.incarnation,
+            sequence: way == .probed ? UInt32(second) : node.sequence,
+            sent: Timestamp(virtual: service.now).unixNanoseconds,
+            announcedInterval: Duration.seconds(1).nanoseconds)
+        heartbeat.report = report
+        let announces = node.announcedAt != connection || report != .alive || second.isMultiple(of: 10)
+        nodes[index].announcedAt = connection
+        service.send(heartbeat, of: announces ? node.announcement : nil, through: connection)
+    }
+
+    // MARK: People and programs
+
+    private func carryOut(_ command: Command) throws {
+        guard detectorTrouble == nil else { return }
+        let request: DetectorRequest
+        switch command.kind {
+        case .pause(let part, let seconds, let isAlertsOnly):
+            let first = Cast.nodes[Cast.indices(of: part)[0]]
+            let group = try NodeSelection(groups: [first.group], nodes: [], labels: [])
+            let target: NodeTarget = part == .group(first.group) ? .all(group) : .node(first)
+            request = .pause(try PauseRequest(target, for: .seconds(seconds), isAlertsOnly: isAlertsOnly))
+        case .tune(let group, let timeout):
+            let policy = try Policy(parsing: "timeout=\(timeout)s")
+            request = .tune(TuneRequest(level: "suspect", policy: policy, scope: .group(group)))
+        case .forget(let node): request = .forget(.node(Cast.nodes[node]))
+        case .reload(let after): return service.reload { $0.incidents.waits.stated[.everyone] = .seconds(after) }
+        }
+        // A command that is not answered may have had its effect.
+        judge.note(command)
+        openCommands.append((command, service.ask(.detector(request))))
+    }
+
+    private func collectAnswers() {
+        for open in openCommands { if case .success? = open.inbox.reply { judge.noteConfirmation(of: open.command) } }
+        openCommands.removeAll { $0.inbox.reply != nil }
+    }
+
+    private func readMembers() throws {
+        if let page = try memberRequest?.inbox.page() {
+            judge.note(membership.apply(page))
+            memberRequest = nil
+        }
+        if let since = memberRequest?.since, second - since >= 3 {
+            judge.note(membership.noteSilence("no answer"))
+            memberRequest = nil
+        }
+        guard memberRequest == nil else { return }
+        memberRequest = (detectorTrouble == .cut ? Inbox() : service.ask(.members(membership.query)), second)
+    }
+}
