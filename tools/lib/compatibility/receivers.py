@@ -34,7 +34,7 @@ class Receivers:
             def do_POST(self) -> None:
                 text = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
                 headers = {name.lower(): value for name, value in self.headers.items() if name.lower() != "host"}
-                body = json.loads(text) if headers.get("content-type") == "application/json" else text
+                body: Any = json.loads(text) if headers.get("content-type") == "application/json" else text
                 receiver = self.path.split("/")[1]
                 if is_opening(receiver, body) and body["data"]["id"] in repeats:
                     repeats.remove(body["data"]["id"])
