@@ -29,6 +29,7 @@ struct ClusterFiles {
 
     private(set) var stored = ClusterMemory()
     private let folder: String?
+    private let clock: LoopClock
     private let logger: Logger
     /// The files whose last write failed.
     private var failing: Set<File> = []
@@ -37,8 +38,9 @@ struct ClusterFiles {
     private var reached: (position: FeedPosition?, at: Instant)?
 
     /// - Parameter folder: Nil if nothing is stored.
-    init(in folder: String?, logger: Logger) {
+    init(in folder: String?, clock: LoopClock = .system, logger: Logger) {
         self.folder = folder
+        self.clock = clock
         self.logger = logger
         func words(_ bytes: [UInt8]) -> [Substring] {
             String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace)
@@ -86,7 +88,7 @@ struct ClusterFiles {
         store(\.tokens, memory.tokens, in: .tokens, as: json)
         store(\.alerts, memory.alerts, in: .alerts, as: json)
 
-        let now = MonotonicClock.now
+        let now = clock.now
         guard reached.map({ now - $0.at >= .seconds(3) }) ?? true,
             let position = exchange(&reached, with: (memory.position, now))?.position, isHistoryComplete
         else { return }
@@ -101,7 +103,7 @@ struct ClusterFiles {
     private mutating func store<Value: Equatable>(
         _ path: WritableKeyPath<ClusterMemory, Value>, _ value: Value, in file: File, as bytes: (Value) -> [UInt8]
     ) {
-        let start = MonotonicClock.now
+        let start = clock.now
         guard start >= nextWrites[file] ?? start, stored[keyPath: path] != value, let target = open(file) else {
             return
         }
@@ -109,7 +111,7 @@ struct ClusterFiles {
             try target.write(bytes(value))
             stored[keyPath: path] = value
             failing.remove(file)
-            nextWrites[file] = start + (MonotonicClock.now - start) * (file == .pings ? 2 : 20)
+            nextWrites[file] = start + (clock.now - start) * (file == .pings ? 2 : 20)
         } catch {
             nextWrites[file] = start + .seconds(5)
             guard failing.insert(file).inserted else { return }

@@ -30,16 +30,9 @@ struct ClusterRun: ~Copyable {
         access: AccessControl,
         logger: Logger, stop: WakeUp
     ) {
-        var status = link.status
-        status.id = configuration.cluster.id ?? files.stored.id
-        let member = ClusterMember(
-            name: status.detector, cluster: status.name, levels: configuration.levels.map(\.name),
-            retention: configuration.retention,
-            joinWithin: configuration.joinWithin, tokens: files.stored.tokens)
         let address = configuration.security.listen?.advertised.description ?? ""
         part = ClusterPart(
-            member, status, files.stored, address: address,
-            incidentLevel: configuration.incidents.level, seed: .random(in: .min ... .max),
+            configuration, link.status, files.stored, address: address, seed: .random(in: .min ... .max),
             machineOffset: Self.machineOffset, at: MonotonicClock.now)
         loop = EventLoop(until: stop)
         loop.add(link.reports)

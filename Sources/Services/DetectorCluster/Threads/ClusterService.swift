@@ -23,15 +23,13 @@ package final class ClusterService: Service {
             logger.warning(
                 "without keys, any peer can state the labels of any node, such as its address in the keys of presence")
         }
-        let (own, levels) = (configuration.cluster, configuration.levels.map(\.name))
         let files = ClusterFiles(in: configuration.state, logger: logger)
-        var identity = ClusterIdentity(
-            cluster: link.status.name, id: own.id ?? files.stored.id, levels: levels, replicas: own.replicas,
-            presence: own.presenceLevel(among: levels), seed: .random(in: .min ... .max))
-        identity.formerID = files.stored.alerts?.id
+        let identity = ClusterIdentity(
+            of: link.status.name, configuration, files.stored, seed: .random(in: .min ... .max))
         let mailboxes = try EtcdRun.Mailboxes(orders: Mailbox(), news: Mailbox())
         let run = EtcdRun(
-            name: link.status.detector, identity: identity, access: own.etcd, mailboxes: mailboxes, stop: try WakeUp())
+            name: link.status.detector, identity: identity, access: configuration.cluster.etcd, mailboxes: mailboxes,
+            stop: try WakeUp())
         etcd = try ServiceThread(name: "phi-etcd", owning: run, until: run.stop) { $0.run() }
         let peerRun = try PeerRun(name: link.status.detector)
         peers = try ServiceThread(name: "phi-peers", owning: peerRun, until: peerRun.stop) { try $0.run() }

@@ -33,7 +33,6 @@ struct IncidentService: Sendable {
             log: { sentence, isProblem in links.logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         cluster?.note(receivers: notifier.receivers)
         links.configuration.noteGoneReceivers(notifier.goneReceivers)
-        let restored = AvailabilityLoop.Restored(pauses: pauses.mapValues(\.until.unixNanoseconds))
         let host = DetectorIncidentHost(
             notifier: notifier, origin: origin, losses: StoredLosses(inState: configuration.state), cluster: cluster,
             links: links)
@@ -49,7 +48,8 @@ struct IncidentService: Sendable {
                 })
             threads.append(
                 try SocketThread(name: "phi-past") {
-                    var loop = AvailabilityLoop(configuration, restored, availability, links, stop: stop)
+                    let past = RecordedPast(configuration, pauses: pauses)
+                    var loop = AvailabilityLoop(past, availability, links, stop: stop)
                     failure.catching { try loop.run() }
                 })
         } catch {
