@@ -265,12 +265,11 @@ struct Ledger: Sendable {
     }
 
     /// The messages for these alerts, which count as sent from now on.
-    ///
-    /// - Parameter scope: For the keys of new alerts.
-    mutating func begin(_ ids: some Sequence<Alert.ID>, scope: String, at now: Instant) -> [Message] {
+    mutating func begin(_ ids: some Sequence<Alert.ID>, from origin: Origin, at now: Instant) -> [Message] {
         ids.compactMap { id in
             guard var alert = alerts[id] else { return nil }
             let record = alert.record
+            let scope = origin.scope(of: record.incident)
             let message = alert.nextMessage(
                 traits, key: { traits.keepsAlerts ? newKey(for: record, scope: scope) : nil }, at: now)
             alerts[id] = alert

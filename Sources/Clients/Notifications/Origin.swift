@@ -6,6 +6,8 @@ package struct Origin: Hashable, Sendable {
     package var scope: String
     /// The gossip agent that sends. All agents of a cluster have the same scope, so that receivers can merge their alerts.
     package var agent: String?
+    /// The detector that sends, if it is in a cluster.
+    package var detector: String?
     /// The URL under which people reach its live page; nil if there is none.
     package var page: String?
     /// Whether the page opens only on the detector's machine. Programs still get its URL, but people get no link.
@@ -19,6 +21,12 @@ package struct Origin: Hashable, Sendable {
 
     /// How a message names it.
     var name: String { agent.map { "\($0) in \(scope)" } ?? scope }
+
+    /// Two detectors of a cluster may have the same trouble, such as a full disk. The repair of one must not end the other's alert.
+    func scope(of incident: Incident) -> String {
+        guard let detector, incident.healthRule?.reach == .detector else { return scope }
+        return "\(scope)-\(detector)"
+    }
 
     /// The address of an incident on the live page.
     ///

@@ -114,7 +114,7 @@ struct Outbox: Sendable {
         guard !chosen.isEmpty else {
             return .wait(until: queue.due.isEmpty ? queue.next : min(nextRetry, queue.next ?? nextRetry))
         }
-        let messages = ledger.begin(chosen.map(\.id), scope: origin.scope, at: now)
+        let messages = ledger.begin(chosen.map(\.id), from: origin, at: now)
         return .send(Delivery(receiver: receiver, origin: origin, messages: messages))
     }
 

@@ -18,6 +18,7 @@ struct AlertOrigin: Sendable {
         let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
         var origin = configuration.externalURL.origin(scope: scope, servingAt: httpAddress)
         origin.agent = agent
+        origin.detector = cluster?.detector
         return origin
     }
 }
