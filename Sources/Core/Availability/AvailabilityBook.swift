@@ -212,6 +212,9 @@ package struct AvailabilityBook: Sendable {
         watchedSince[node, default: Array(repeating: nil, count: levels.count)][Int(level)] = time
     }
 
+    /// The history only counts them. In a cluster they may be older than all its events, because it begins with the past in etcd.
+    package mutating func note(firstHeartbeatsAt time: Int64) { horizon = min(horizon, time) }
+
     /// Adds the present verdict of a node at one level, whose event the history may lack.
     package mutating func restore(_ verdict: NodeVerdict, at level: String, isJob: Bool) {
         guard let level = index(ofLevel: level), level == 0 || !isJob else { return }

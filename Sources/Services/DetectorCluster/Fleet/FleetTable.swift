@@ -203,6 +203,9 @@ struct FleetTable: Sendable {
             return restarts.note(own: notice, isShown: isShown, at: now)
         }
         self[subject].isOwnLater = true
+        if change.cause == Evidence.Cause.restored.rawValue {
+            missedLabels.note(restored: subject.node, in: rows, at: now)
+        }
         if change.to == .forgotten { restarts.forget(subject.node) }
         if subject.level == 0 {
             heardAgain[subject.node] = nil

@@ -15,6 +15,11 @@ struct MissedLabels: Sendable {
         if event.kind == .transition || PresentLife(event) != nil { nodes[node] = now }
     }
 
+    /// The detector has restored a node, perhaps from an old backup. The cluster's verdicts may have come before that.
+    mutating func note(restored node: NodeIdentity, in rows: FleetRows, at now: Instant) {
+        if rows[node]?.labels != rows[node]?.own?.labels { nodes[node] = now }
+    }
+
     /// The requests with which the detector adopts the labels that it has missed.
     mutating func dequeueRequests(for rows: FleetRows, at now: Instant) -> [ClusterLink.Request] {
         let due = nodes.filter { now - $0.value >= Self.timeToHear }

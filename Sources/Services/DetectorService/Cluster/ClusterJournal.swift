@@ -108,7 +108,8 @@ struct ClusterJournal {
                     .transition(TransitionMessage(forgetting: node, level: level, cause: nil, at: time)))
             }
         case .listening(let start):
-            for notice in held.take() ?? [] {
+            for own in held.take() ?? [] {
+                let notice = correctingClock(of: own, at: time)
                 guard let common = isPastComplete ? limitingAbsence(in: notice, to: start) : notice else { continue }
                 if common.place.at != notice.place.at { downtimeOfCluster = common }
                 append(.notice(common))
@@ -173,6 +174,17 @@ struct ClusterJournal {
         if let id = event.closedIncident?.id, missedEnds.remove(id) != nil { return }
         guard held?.count ?? .max < Self.maxHeldNotices else { return append(event) }
         held?.append(notice)
+    }
+
+    /// The detector may have started with a clock that was behind. The time of this log is the cluster's, which has not gone back.
+    private func correctingClock(of notice: NoticeMessage, at time: Timestamp) -> NoticeMessage {
+        guard case .detectorStarted = notice.meaning, notice.place.at.unixNanoseconds < endOfEarlierRuns,
+            time.unixNanoseconds > endOfEarlierRuns
+        else { return notice }
+        var notice = notice
+        notice.place.at = time
+        notice.meaning = .detectorStarted(awaySeconds: (time.unixNanoseconds - endOfEarlierRuns).seconds)
+        return notice
     }
 
     /// Of a detector's downtime, only that part is unknown in which no other detector listened.

@@ -71,6 +71,7 @@ struct EarlierEvents: Sendable {
         var last: Int64 = 0
         while !isStopped(), let page = try? store?.history(after: last, limit: Self.pageSize) {
             for entry in page.entries where entry.at < end {
+                if entry.firstHeartbeats > 0 { book.note(firstHeartbeatsAt: entry.at) }
                 guard let event = AvailabilityEvent(json: entry.json, topic: entry.topic, at: entry.at) else {
                     continue
                 }
