@@ -221,12 +221,14 @@ package struct ProbedFleet: Sendable {
     private var hasSpareFiles: Bool { numbers.count + overlappingProbes < maxTargets }
 
     /// Begins the next probe that is due.
-    /// - Returns: False if none is.
-    package mutating func beginNext(at now: Int64) -> Bool {
+    /// - Parameter isHeard: Whether any detector listens.
+    /// - Returns: False if none is due.
+    package mutating func beginNext(at now: Int64, isHeard: Bool = true) -> Bool {
         guard let number = starts.popDue(at: now) else { return false }
         if nodes[number]?.hasLeft == true { retire(number, at: now) }
         let hasSpareFiles = hasSpareFiles
         nodes[number]?.takeTurn(at: now, hasSpareFiles: hasSpareFiles, into: &actions)
+        if !isHeard { nodes[number]?.noteLostGoodbyes() }
         if let next = nodes[number]?.nextSlot { starts.schedule(number, at: next) }
         beginOverdue(number, at: now)
         return true

@@ -202,6 +202,13 @@ struct ProbedNode: Sendable {
         if case .discovered = origin { actions.append(.log(.dropped(target.identity, saidGoodbye: true))) }
     }
 
+    /// No detector has got them, so they do not count.
+    mutating func noteLostGoodbyes() {
+        if case .left(let since, let goodbyes) = listing, goodbyes < Self.goodbyes {
+            listing = .left(since: since, goodbyes: 0)
+        }
+    }
+
     /// A goodbye or a report is newer than the last heartbeat, which may have the number of the present slot.
     func send(_ report: Heartbeat.Report, at now: Int64, into actions: inout [ProberAction]) {
         actions.append(.send(number, report, sequence: numbers.sequence(at: now) &+ 1, sent: now))

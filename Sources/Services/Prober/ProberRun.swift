@@ -80,7 +80,7 @@ struct ProberRun: ~Copyable {
             fleet.expire(at: Self.now)
             try performActions()
             for _ in 0..<Self.startsPerTurn {
-                guard fleet.beginNext(at: Self.now) else { break }
+                guard fleet.beginNext(at: Self.now, isHeard: nodes.hasSubscribers) else { break }
                 try performActions()
             }
             progress.note(until: MonotonicClock.now)

@@ -131,6 +131,22 @@ struct `A prober with its detector` {
         #expect(!world.transitions.contains { $0.to == .suspected })
     }
 
+    /// After a long absence, a detector accepts only the third one.
+    @Test(arguments: 0..<6) func `says three goodbyes to a detector that subscribes late`(latePeriods: Int) throws {
+        var plan = try world(["http://10.0.0.1"]).plan
+        let period = plan.targets[0].probe.period.nanoseconds
+        plan.formerTargets = plan.savedTargets
+        plan.targets = []
+        var fleet = try ProbedFleet(plan, maxTargets: 1, at: 0, civilOffset: .days(1))
+        var heard = 0
+        for step in 0..<12 {
+            let isHeard = step >= latePeriods
+            while fleet.beginNext(at: Int64(step) * period, isHeard: isHeard) {}
+            for case .send(_, .leaving, _, _) in fleet.dequeueActions() where isHeard { heard += 1 }
+        }
+        #expect(heard == 3)
+    }
+
     @Test func `hears a target at once, and not after a period`() throws {
         var world = try world(["http://10.0.0.1"])
         world.plan.targets[0].probe.period = .seconds(3600)
