@@ -27,6 +27,8 @@ struct PausedMemberWorld {
         var endOfOwnPause = Instant.seconds(0)
         /// Nil unless the detector knows that its connection has closed.
         var closedAt: Instant?
+        /// Whether a relay's connection has closed that had carried only this worker. That counts as its own connection.
+        var hasLostOwnRelay = false
         var lastHeard = Instant.seconds(0)
         var beatsInRow = 0
         var isHeardSinceLoss = false
@@ -47,6 +49,8 @@ struct PausedMemberWorld {
     private var workers: [Worker]
     private let hasRelay: Bool
     private var relay: SimulatedConnection?
+    /// The workers that the relay's present connection has carried.
+    private var relayed: Set<Int> = []
     private var cutUntil = Instant.seconds(0)
     /// The paused workers that were healthy, as at least two others were, when the present cut began.
     private var protected: Set<String> = []
@@ -107,6 +111,7 @@ struct PausedMemberWorld {
         workers[index].beatsInRow += 1
         workers[index].isHeardSinceLoss = true
         workers[index].closedAt = nil
+        workers[index].hasLostOwnRelay = false
     }
 
     private mutating func disturbWorker(_ index: Int) throws {
@@ -156,7 +161,9 @@ struct PausedMemberWorld {
             note("the path fails until \(cutUntil)")
             let healthy = workers.filter { $0.beatsInRow > 15 && !$0.isKilled && $0.silentUntil <= now }
             if healthy.count >= 3 { protected = Set(healthy.map(\.identity).filter(isPaused).map(\.name)) }
-            if random.chance(0.5) { service.close(relay) }
+            guard random.chance(0.5), service.isOpen(relay) else { return }
+            service.close(relay)
+            if relayed.count == 1, let only = relayed.first { workers[only].hasLostOwnRelay = true }
         case 4...5:
             note("the detector restarts")
             service.turn()
@@ -182,7 +189,11 @@ struct PausedMemberWorld {
 
     private mutating func connection(of index: Int) -> SimulatedConnection? {
         if hasRelay {
-            if !service.isOpen(relay) { relay = service.connect(from: "10.0.0.5", as: .relay) }
+            if !service.isOpen(relay) {
+                relay = service.connect(from: "10.0.0.5", as: .relay)
+                relayed = []
+            }
+            relayed.insert(index)
             return relay
         }
         if !service.isOpen(workers[index].connection) {
@@ -233,7 +244,7 @@ struct PausedMemberWorld {
         let isPaused = isPaused(worker.identity)
         if isPaused { lossesInPauses += 1 }
         // A closed connection is that of a killed life, even if its successor has started.
-        guard !worker.isKilled, worker.closedAt == nil else { return }
+        guard !worker.isKilled, worker.closedAt == nil, !worker.hasLostOwnRelay else { return }
         try require(service.now >= worker.endOfOwnPause, "\(worker.identity) is lost in its own pause")
         try require(service.now - worker.lastHeard >= worker.timeout, "\(worker.identity) is lost before its timeout")
         let isLostToCut = isPaused && protected.contains(worker.identity.name)
