@@ -338,8 +338,8 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorClusterTests",
         [
-            "PhiAccrual", "PhiAvailability", "PhiClient", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents",
-            "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiStateStore", "PhiTestSupport", "WholeServiceTests",
+            "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiDetectorCluster", "PhiDetectorService", "PhiEvents",
+            "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiTestSupport", "WholeServiceTests",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
@@ -370,9 +370,9 @@ let tests: [Target] = [
     .tests(
         .services, "WholeServiceTests",
         [
-            "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiDetectorService", "PhiDurableFiles", "PhiEventLoop",
-            "PhiEvents",
-            "PhiIncidents", "PhiNotifications", "PhiReceivingService", "PhiRequests", "PhiStateStore", "PhiTestSupport",
+            "PhiAccrual", "PhiAvailability", "PhiClient", "PhiConfiguration", "PhiDetectorCluster",
+            "PhiDetectorService", "PhiDurableFiles", "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications",
+            "PhiReceivingService", "PhiRequests", "PhiStateStore", "PhiTestSupport",
             "PhiZeroMQ", .logging,
         ], settings: .computing),
     .tests(.services, "RolesTests", ["PhiAccrual", "PhiEvents", "PhiInvitations", "PhiRoles", "PhiZeroMQ"]),

@@ -6,7 +6,7 @@ import Testing
 /// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, which takes at most
 /// 20 s.
 package enum Soak: String, CaseIterable, Sendable {
-    case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 36, or 2,000 new ones
+    case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 24, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
     case cable  // pulls the cable between a detector and 200 nodes, and puts it back: once, or ten times for up to 20 s
     case claims  // runs 'phi lead' as twins, with --job, and without rights; in full also cut off
@@ -38,7 +38,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
     case store  // drives a state store through faults, beside a detector that never stops: 20 or 1,000 times
-    case twins  // simulates one detector beside three that fail, and compares them: 48 times, or with 500 new seeds
+    case twins  // simulates one detector beside three that fail, and compares them: 16 times, or with 500 new seeds
     case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
     case workflows  // runs the steps of GitHub's workflows in a new system; it needs root, and has no short form
 

@@ -4,6 +4,7 @@ import PhiEvents
 import Testing
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 @Suite struct `The differences between the detectors of a cluster` {
     private static let names = ["a", "b", "c"]

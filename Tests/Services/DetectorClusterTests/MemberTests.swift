@@ -5,6 +5,7 @@ import PhiTestSupport
 import Testing
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 @Suite struct `Two detectors of a cluster that trust a node` {
     var cluster = SimulatedCluster(["a", "b"])

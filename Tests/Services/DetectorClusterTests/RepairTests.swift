@@ -4,6 +4,7 @@ import PhiEvents
 import Testing
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 @Suite struct `A node that a cluster trusts` {
     var cluster = SimulatedCluster(["a", "b"])
@@ -59,7 +60,8 @@ import Testing
         life.pass(seconds: 45)
         #expect(life.detectors["old"]?.shards.count == 256)
         #expect(
-            life.detectors["new-1"]?.part.status.warning?.contains(/new-1.* not hear g.n.*, which old hears/) == true)
+            life.detectors["new-1"]?.cluster?.part.status.warning?.contains(/new-1.* not hear g.n.*, which old hears/)
+                == true)
         life.detectors["old"] = nil
         life.pass(seconds: 40)
         #expect(life.view.groups[GroupName("g")]?.present.count == 6)

@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiEvents
 
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// The faults of a random life: first one cause alone, whose pages are counted, and then many at once.
 struct AlertHistory {
@@ -68,7 +69,7 @@ struct AlertHistory {
         case 8: fail(life.pick(life.fleet.indices(where: \.isJob)), for: time)
         case 9: flap(node)
         case 10: for _ in 0..<life.number(1...4) { try replaceWebNode(after: time) }
-        case 11: pause(life.fleet.indices { !$0.isRunning } + [node], for: time)
+        case 11: try pause(life.fleet.indices { !$0.isRunning } + [node], for: time)
         case 12: breakReceiver(for: min(time, 200))
         case 13: reload()
         default: try restartParts()
@@ -147,10 +148,10 @@ struct AlertHistory {
         life.fleet[node].isRetired = true
     }
 
-    private func pause(_ nodes: [Int], for time: Int) {
+    private func pause(_ nodes: [Int], for time: Int) throws {
         for node in nodes.suffix(life.number(1...3)) where life.fleet[node].pausedUntil < life.now + time {
             life.note("\(life.fleet[node].name) is paused for \(time) s")
-            life.installation.pause(life.fleet[node], for: time)
+            try life.installation.pause(life.fleet[node], for: time)
             life.fleet[node].pausedUntil = life.now + time
         }
         life.after(time) {}
@@ -173,9 +174,7 @@ struct AlertHistory {
         life.note(
             "reload: \(model.receiver.name) selects \(model.receiver.group ?? "all") \(model.receiver.labels); \(life.settings)"
         )
-        for sender in life.installation.senders {
-            sender.reload(life.settings, life.judges.map(\.model.receiver), at: life.installation.now)
-        }
+        life.installation.reload(life.settings, life.judges.map(\.model.receiver))
         life.noteDisturbance()
     }
 
@@ -191,7 +190,7 @@ struct AlertHistory {
             // No one remembers a node that the detectors have lost. That an alert about it stays open is still checked.
             for node in life.fleet.nodes.indices { life.fleet[node].isKnownToSubscriber = false }
             life.after(time) { try installation.startSubscriber() }
-        case 2 where installation.layout == .cluster:
+        case 2 where installation.layout.isCluster:
             life.note("etcd stops for \(time) s")
             installation.server.stop()
             life.after(time) { installation.server.start() }

@@ -24,7 +24,7 @@ final class AlertLife {
     /// switch connects a shop's two tills, a meter, and a job.
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
-        let layout = Installation.Layout.allCases[Int(seed % 4)]
+        let layout = Installation.Layout(seed: seed)
         settings.level = seed / 4 % 3 == 0 ? "evict" : nil
         if layout != .shards {
             settings.minTrusted = ["api": 3]
@@ -92,21 +92,19 @@ final class AlertLife {
     var story: [String] {
         let named = Set(violations.flatMap { $0.sentence.split { " ,\"".contains($0) } }.map(String.init))
         var lines = faults
-        for sender in installation.senders {
-            for (time, event) in sender.events {
-                guard let node = event.node?.description, named.contains(where: { $0.hasSuffix(node) }) else {
-                    continue
+        for (time, event) in installation.events {
+            guard let node = event.node?.description, named.contains(where: { $0.hasSuffix(node) }) else {
+                continue
+            }
+            let text =
+                switch event {
+                case .transition(let change): "\(change.to) at \(change.level), \(change.cause ?? "no cause")"
+                case .notice(let notice): notice.code
                 }
-                let text =
-                    switch event {
-                    case .transition(let change): "\(change.to) at \(change.level), \(change.cause ?? "no cause")"
-                    case .notice(let notice): notice.code
-                    }
-                lines.append((second(of: time), "    \(node): \(text)"))
-            }
-            for (time, change) in sender.notices {
-                lines.append((second(of: time), "    \(change.step): \(change.incident.summary)"))
-            }
+            lines.append((second(of: time), "    \(node): \(text)"))
+        }
+        for (time, change) in installation.notices {
+            lines.append((second(of: time), "    \(change.step): \(change.incident.summary)"))
         }
         return lines.sorted { $0.second < $1.second }.map { "\($0.second) s: \($0.text)" }
     }
@@ -138,8 +136,7 @@ final class AlertLife {
             if !fleet[index].isFailing, installation.reaches(heartbeat.key) { fleet[index].lastReached = now }
             if installation.hears(heartbeat.key) { fleet.noteArrival(from: index, at: now) }
         }
-        try installation.passSecond()
-        try installation.deliver(to: judges.map(\.model), second: now)
+        try installation.pass(second: now, deliveringTo: judges.map(\.model))
         workingSince = installation.isComplete ? workingSince ?? now : nil
         let circumstances = AlertJudge.Circumstances(
             now: now, workingSince: workingSince,

@@ -1,10 +1,12 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 import PhiIncidents
 import PhiTestSupport
 import Testing
 
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// The promise: while a node is dead or unwatched, its receivers have an open alert, however many new names come.
 ///
@@ -34,6 +36,8 @@ private final class CrowdedSite {
     private let installation: Installation
     /// The seconds from a node's last sign of life to its alert, beyond its timeout.
     private let timeToPage: Int
+    /// The seconds from a refusal to its alert. If other detectors cover for it, that is a warning, which has the usual wait.
+    private let timeToTellRefusal: Int
     private var now = 0
     private var lastStart = 0
     private var story: [String] = []
@@ -54,6 +58,7 @@ private final class CrowdedSite {
         settings.after = .seconds(wait)
         settings.level = seed % 5 == 2 ? "evict" : nil
         timeToPage = wait + 120
+        timeToTellRefusal = 35 + (seed % 4 == 3 ? wait : 0)
         pagers = Dictionary(
             uniqueKeysWithValues: Self.groups.map { group in
                 let pager = ModelReceiver(.pagerduty)
@@ -62,24 +67,18 @@ private final class CrowdedSite {
                 pager.receiver.group = group
                 return (group, pager)
             })
+        for group in ["db", "db", "db", "pod", "pod", "pod"] { try fleet.add(to: group, [:], at: 0) }
+        for _ in 0..<2 { try fleet.add(to: "job", [:], every: 30, isJob: true, at: 0) }
+        let first = fleet[expected].identity
         installation = try Installation(
             seed % 4 == 3 ? .cluster : .detector, holds: seed % 2 == 1, settings: settings,
             receivers: pagers.values.map(\.receiver)
         ) { configuration in
-            configuration.capacity = Self.capacity
-            configuration.rules.all.retention = nil
+            configuration.limits.nodes = Self.capacity
+            configuration.stated.retention = nil
+            configuration.expected = [first]
         }
-        for group in ["db", "db", "db", "pod", "pod", "pod"] { try fleet.add(to: group, [:], at: 0) }
-        for _ in 0..<2 { try fleet.add(to: "job", [:], every: 30, isJob: true, at: 0) }
-        configure()
         try pass(seconds: 40)
-    }
-
-    private func configure() {
-        let shards: Set<UInt8>? = installation.layout == .cluster ? nil : Set(0...255)
-        for run in installation.runs {
-            run?.fleet.updateExpectations(configured: [fleet[expected].identity], shards: shards, at: installation.now)
-        }
     }
 
     // MARK: What happens
@@ -108,14 +107,13 @@ private final class CrowdedSite {
         case 6:
             guard let index = pick("is paused, and stops", where: { $0.isRunning && !$0.isJob }) else { break }
             if isWatched(index) { fleet[index].pausedUntil = now + 90 }
-            installation.pause(fleet[index], for: 90)
+            try installation.pause(fleet[index], for: 90)
             fleet[index].isRunning = false
         case 7:
             story.append("\(now) s: a detector restarts")
-            let index = number(0...installation.runs.count - 1)
+            let index = number(0...installation.detectors.count - 1)
             installation.stopDetector(index, keepingState: true)
             try installation.startDetector(index)
-            configure()
             lastStart = now
         default: try flood()
         }
@@ -171,13 +169,7 @@ private final class CrowdedSite {
                 installation.receive(heartbeat, from: fleet[index])
                 fleet.noteArrival(from: index, at: now)
             }
-            try installation.passSecond()
-            let reports = installation.runs.compactMap(\.self).map {
-                UnwatchedNodes.review(in: &$0.fleet, at: installation.now)
-            }
-            let summary = reports.compactMap { $0.summaries[.nodes] }.first
-            installation.senders[0].apply([.health(.nodesLimit, summary)], at: installation.now)
-            try installation.deliver(to: Array(pagers.values), second: now)
+            try installation.pass(second: now, deliveringTo: Array(pagers.values))
             try judge()
             now += 1
         }
@@ -186,12 +178,20 @@ private final class CrowdedSite {
     // MARK: The judge
 
     private func require(_ isKept: Bool, _ promise: @autoclosure () -> String) throws {
-        try #require(isKept, "at \(now) s, \(promise()): \(story)")
+        try #require(isKept, "at \(now) s, \(promise()): \(story) \(lastIncidents)")
+    }
+
+    private var lastIncidents: [String] {
+        installation.notices.suffix(12).map {
+            "\($0.at.nanoseconds / 1_000_000_000) s: \($0.change.step) \($0.change.incident.summary)"
+        }
     }
 
     /// The detectors that must watch a node.
     private func owners(of index: Int) -> [Int] {
-        installation.runs.indices.filter { installation.runs[$0]?.fleet.watches(fleet[index].key) == true }
+        installation.detectors.indices.filter {
+            installation.detectors[$0].run?.detection.fleet.watches(fleet[index].key) == true
+        }
     }
 
     private func isWatched(_ index: Int) -> Bool { owners(of: index).allSatisfy { known[$0]?.contains(index) == true } }
@@ -203,8 +203,8 @@ private final class CrowdedSite {
     }
 
     private func judge() throws {
-        for (detector, run) in installation.runs.enumerated() {
-            let present = Set(fleet.nodes.indices.filter { run?.detector.knows(fleet[$0].key) == true })
+        for (detector, run) in installation.detectors.map(\.run).enumerated() {
+            let present = Set(fleet.nodes.indices.filter { run?.detection.fleet.detector.knows(fleet[$0].key) == true })
             try require(present.count <= Self.capacity, "a detector has too many nodes")
             for index in known[detector, default: []].subtracting(present) where owners(of: index).contains(detector) {
                 displacements += 1
@@ -223,13 +223,14 @@ private final class CrowdedSite {
         guard let pager = pagers[node.identity.group] else { return }
         let isTrusted =
             installation.layout == .cluster
-            ? installation.isTrustedByCluster(node) : installation.runs[0]?.published[node.identity]?[0]?.to == .trusted
+            ? installation.isTrustedByCluster(node)
+            : installation.detectors[0].status(of: node.identity)?.levels[0].verdict == .trusted
         if isTrusted { trusted.insert(index) }
         if !node.isRunning, trusted.contains(index), overdue(index) > timeToPage {
             try require(pager.covers(node.name), "\(node.name) is dead, and has no alert")
         }
         if isWatched(index) || !node.isRunning || lastWatched[index] == nil { lastWatched[index] = now }
-        guard now - max(lastWatched[index] ?? now, lastStart) > 35 + 2 * node.interval else { return }
+        guard now - max(lastWatched[index] ?? now, lastStart) > timeToTellRefusal + 2 * node.interval else { return }
         try require(pager.alerts.values.contains { $0.kind == .blind }, "\(node.name) is refused, and no one is told")
         for detector in owners(of: index) where known[detector]?.contains(index) == false {
             let dead = known[detector, default: []].filter { $0 != expected && overdue($0) > 120 }

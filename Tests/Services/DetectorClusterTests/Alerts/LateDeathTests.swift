@@ -92,7 +92,7 @@ private final class NeglectedSite {
     }
 
     private var story: String {
-        installation.senders[0].notices.suffix(6).map { "\($0.change.step): \($0.change.incident.summary)" }.joined(
+        installation.notices.suffix(6).map { "\($0.change.step): \($0.change.incident.summary)" }.joined(
             separator: "\n")
     }
 
@@ -105,8 +105,7 @@ private final class NeglectedSite {
                     Heartbeat(key: node.key, incarnation: 1, sequence: node.sequence, announcedInterval: 1_000_000_000),
                     from: node)
             }
-            try installation.passSecond()
-            try installation.deliver(to: [pager], second: now)
+            try installation.pass(second: now, deliveringTo: [pager])
             earlierKeys.formIntersection(pager.alerts.keys)
             now += 1
         }

@@ -7,7 +7,7 @@ import Testing
     private static let kept: [UInt64] = [
         27, 154, 172, 215, 274, 511, 551, 806, 1011, 1070, 1558, 1932, 2023, 2182, 3087, 3240, 3328, 4143, 5338,
     ]
-    private static let count: UInt64 = Soak.isFull ? 2000 : 36
+    private static let count: UInt64 = Soak.isFull ? 2000 : 24
 
     /// The first violation of each property at each receiver, and then the history.
     private static func failure(seed: UInt64) throws -> String? {

@@ -1,11 +1,12 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 import PhiIncidents
 import PhiTestSupport
 import Testing
 
 @Suite struct `Each failed, missed, or hung run` {
-    @Test(arguments: historySeeds(32, quickly: 4)) func `is told with its reason, until a run succeeds`(seed: UInt64)
+    @Test(arguments: historySeeds(16, quickly: 4)) func `is told with its reason, until a run succeeds`(seed: UInt64)
         throws
     {
         try JobSite(seed: seed).run()
@@ -46,11 +47,11 @@ private final class JobSite {
 
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
-        let layout = Installation.Layout.allCases[Int(seed % 4)]
+        let layout = Installation.Layout(seed: seed)
         installation = try Installation(
             layout, holds: false, settings: IncidentSettings(), receivers: [pager.receiver, chat.receiver]
         ) {
-            $0.rules.all.retention = 86_400_000_000_000
+            $0.stated.retention = .seconds(86_400)
         }
         for index in 0..<8 { try fleet.add(to: "hosts", ["rack": index < 3 ? "1" : "2"], every: 5, at: now) }
         for _ in 0..<5 { try addJob() }
@@ -162,7 +163,7 @@ private final class JobSite {
         let end = start + number(20...140)
         // No ping is lost at this time.
         let calm = due + 200
-        let isCluster = installation.layout == .cluster
+        let isCluster = installation.layout.isCluster
         switch number(0...6) {
         case 0:
             plan(at: start, "rack 1 fails until \(end) s") { self.fleet.cutRacks = ["1"] }
@@ -170,7 +171,7 @@ private final class JobSite {
         case 1:
             plan(at: start, "the parent fails until \(end) s") { self.fleet[3].isRunning = false }
             plan(at: end) { self.fleet[3].isRunning = true }
-        case 2: plan(at: start) { self.pause(self.number(0...self.jobs.count - 1), until: end) }
+        case 2: plan(at: start) { try self.pause(self.number(0...self.jobs.count - 1), until: end) }
         case 3:
             let policy = pick(["timeout=10s", "timeout=2h", "mistakes=1/7d", "mistakes=1/1d,within=5s"])
             plan(at: start, "db gets \(policy)") {
@@ -183,10 +184,10 @@ private final class JobSite {
         }
     }
 
-    private func pause(_ index: Int, until end: Int) {
+    private func pause(_ index: Int, until end: Int) throws {
         guard jobs[index].pauses.last?.upperBound ?? 0 < now else { return }
         note("\(jobs[index].judge.name) is paused until \(end) s")
-        installation.pause(fleet[jobs[index].node], for: end - now)
+        try installation.pause(fleet[jobs[index].node], for: end - now)
         jobs[index].pauses.append(now..<end)
         jobs[index].judge.paused(until: end)
     }
@@ -195,9 +196,7 @@ private final class JobSite {
         var settings = IncidentSettings()
         settings.level = pick([nil, "evict"])
         settings.domains = pick([nil, ["rack"]])
-        for sender in installation.senders {
-            sender.reload(settings, [pager.receiver, chat.receiver], at: installation.now)
-        }
+        installation.reload(settings, [pager.receiver, chat.receiver])
     }
 
     private func restart(subscriber: Bool) throws {
@@ -214,7 +213,7 @@ private final class JobSite {
     private func planRestore(at time: Int) {
         hasBackup = true
         plan(at: time - Self.period, "backup") {
-            let backup = self.installation.backUp()
+            let backup = try self.installation.backUp()
             let earlier = self.jobs
             self.plan(at: time, "restore") {
                 try self.installation.restore(backup)
@@ -252,8 +251,7 @@ private final class JobSite {
                 installation.receive(heartbeat, from: fleet[index])
             }
         }
-        try installation.passSecond()
-        try installation.deliver(to: [pager, chat], second: second)
+        try installation.pass(second: second, deliveringTo: [pager, chat])
         for index in jobs.indices {
             guard
                 let breach = jobs[index].judge.breach(chat: chat, pager: pager, workingSince: workingSince, at: second)

@@ -7,7 +7,10 @@ struct TrueFleet {
         let identity: NodeIdentity
         let key: NodeKey
         let name: String
-        var labels: [String: String]
+        var labels: [String: String] {
+            didSet { announcement = try? NodeAnnouncement(identity: identity, labels: labels) }
+        }
+        var announcement: NodeAnnouncement?
         let interval: Int
         let isJob: Bool
         /// When it sends next.
@@ -59,7 +62,8 @@ struct TrueFleet {
         nodes.append(
             Node(
                 identity: identity, key: NodeKey(of: identity), name: identity.description, labels: labels,
-                interval: interval, isJob: isJob, nextBeat: now + nodes.count % min(interval, 5)))
+                announcement: try NodeAnnouncement(identity: identity, labels: labels), interval: interval,
+                isJob: isJob, nextBeat: now + nodes.count % min(interval, 5)))
         return nodes.count - 1
     }
 

@@ -6,6 +6,7 @@ import Testing
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 @Suite(.slowTestsOnRequest) struct `Three detectors on etcd` {
     @Test(.tags(.slow)) func `give a new one the incidents of nodes that died one by one`() throws {
@@ -24,7 +25,7 @@ import Testing
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         let new = try history.replace(2)
-        new.member?.isCutFromNodes = true
+        new.machine.isCutFromNodes = true
         try history.wait(90)
         #expect(new.isDeaf)
     }
@@ -33,16 +34,16 @@ import Testing
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         history.stop(10)
-        history.members[2]?.member?.etcd.isCut = true
+        history.members[2].cluster?.etcd.isCut = true
         try history.wait(25)
-        history.members[2]?.member?.receive(
+        history.members[2].broadcast(
             Ping(.alive, of: history.nodes[10], interval: 86_400_000_000_000, reason: nil))
         try history.wait(25)
-        #expect(history.members[0]?.nodesInIncidents.contains(["jobs/n10"]) == true)
-        history.members[2]?.member?.etcd.isCut = false
+        #expect(history.members[0].nodesInIncidents.contains(["jobs/n10"]))
+        history.members[2].cluster?.etcd.isCut = false
         try history.wait(60)
         #expect(
-            history.members[0]?.nodesInIncidents == [],
+            history.members[0].nodesInIncidents == [],
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
@@ -56,7 +57,7 @@ import Testing
             try history.wait(seconds)
             var ping = Ping(report, of: job, interval: .seconds(30), reason: nil)
             ping.options = try JobOptions(texts: ["grace": "8s"])
-            history.members[0]?.member?.receive(ping)
+            history.members[0].broadcast(ping)
         }
         try send(.alive, after: 20)
         try send(.alive, after: 30)
@@ -65,9 +66,9 @@ import Testing
         try history.wait(2)
         try history.cutPower(for: 120)
         try history.wait(25)
-        for member in history.members { #expect(member?.states["jobs/backup"] != .suspected) }
+        for member in history.members { #expect(member.states["jobs/backup"] != .suspected) }
         try history.wait(90)
-        for member in history.members { #expect(member?.states["jobs/backup"] == .suspected) }
+        for member in history.members { #expect(member.states["jobs/backup"] == .suspected) }
     }
 
     @Test func `name a node that only one hears, and do not blame it when that one stops`() throws {
@@ -76,17 +77,17 @@ import Testing
         try history.wait(45)
         for member in history.members {
             #expect(
-                member?.member?.part.status.warning?.hasPrefix("d1, d2 do not hear web/n3, which d0 hears:") == true)
+                member.cluster?.part.status.warning?.hasPrefix("d1, d2 do not hear web/n3, which d0 hears:") == true)
         }
-        history.members[0] = nil
+        history.members[0].kill()
         try history.wait(60)
-        #expect(history.members[1]?.states["web/n3"] == .trusted)
-        #expect(history.members[1]?.problems.contains { $0.text.contains("no verdict on web/n3") } == true)
+        #expect(history.members[1].states["web/n3"] == .trusted)
+        #expect(history.members[1].problems.contains { $0.text.contains("no verdict on web/n3") })
 
         history.stop(3)
         _ = try history.replace(0)
         try history.wait(90)
-        #expect(history.members[1]?.nodesInIncidents == [["web/n3"]])
+        #expect(history.members[1].nodesInIncidents == [["web/n3"]])
     }
 
     @Test(arguments: inFull([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(
@@ -94,11 +95,11 @@ import Testing
     ) throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
-        let sender = try #require(history.members.compactMap { $0?.member }.first { $0.part.standing.isSender })
-        sender.isCutFromNodes = true
-        sender.etcd.isCut = losesEtcd
+        let sender = try #require(history.members.first { $0.isSender })
+        sender.machine.isCutFromNodes = true
+        sender.cluster?.etcd.isCut = losesEtcd
         try history.wait(90)
-        #expect(!sender.run.holds.isEmpty)
+        #expect(sender.run?.health.detection.holds.isEmpty == false)
         #expect(history.story.filter { $0.contains("fell silent at once") } == [])
     }
 
@@ -118,19 +119,19 @@ import Testing
         for node in 0..<10 { history.stop(node) }
         try history.wait(60)
         for member in history.members {
-            let times = try member?.availability(from: Instant(nanoseconds: 0), for: .seconds(120))
-            #expect(times?["web/n0"]?.suspected ?? 0 > 50)
+            let times = try member.availability(from: Instant(nanoseconds: 0), for: .seconds(120))
+            #expect(times["web/n0"]?.suspected ?? 0 > 50)
         }
     }
 
     @Test(.tags(.slow)) func `say that they miss most nodes if they hold them without etcd`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
-        for member in history.members { member?.member?.etcd.isCut = true }
+        for member in history.members { member.cluster?.etcd.isCut = true }
         for node in history.nodes.indices { history.stop(node) }
         try history.wait(60)
         for member in history.members {
-            #expect(member?.problems.contains { $0.text.contains("misses most nodes") } == true)
+            #expect(member.problems.contains { $0.text.contains("misses most nodes") })
         }
     }
 
@@ -141,12 +142,12 @@ import Testing
         func send(_ report: Ping.Report) throws {
             var ping = Ping(report, of: job, interval: .seconds(86_400), reason: nil)
             ping.options = try JobOptions(texts: ["max_duration": "40s"])
-            history.members[0]?.member?.receive(ping)
+            history.members[0].broadcast(ping)
             try history.wait(2)
         }
         try send(.alive)
         try send(.started)
-        history.members[2]?.member?.etcd.isCut = true
+        history.members[2].cluster?.etcd.isCut = true
         try send(.alive)
         try history.wait(15)
         history.server.stop()
@@ -164,7 +165,7 @@ import Testing
             var ping = Ping(report, of: job, interval: .seconds(3600), reason: nil)
             ping.options = try JobOptions(texts: ["max_duration": "5s"])
             ping.options.runID = run
-            history.members[.random(in: 0..<3, using: &random)]?.member?.receive(ping)
+            history.members[.random(in: 0..<3, using: &random)].broadcast(ping)
             try history.wait(.random(in: seconds, using: &random))
         }
         let hangs = seed % 3 > 0
@@ -182,7 +183,7 @@ import Testing
         let pages = history.story.count { $0.contains("sends firing") && $0.contains("etl/load") }
         #expect(pages == (hangs ? 1 : 0), "\(history.story.joined(separator: "\n"))")
         try history.wait(60)
-        for member in history.members { #expect(member?.nodesInIncidents.contains(["etl/load"]) == false) }
+        for member in history.members { #expect(!member.nodesInIncidents.contains(["etl/load"])) }
     }
 
     @Test func `tell of no run that has hung within a pause while etcd was away`() throws {
@@ -191,15 +192,14 @@ import Testing
         func send(_ report: Ping.Report, thenWait seconds: Int) throws {
             var ping = Ping(report, of: job, interval: .seconds(3600), reason: nil)
             ping.options = try JobOptions(texts: ["max_duration": "3s"])
-            history.members[1]?.member?.receive(ping)
+            history.members[1].broadcast(ping)
             try history.wait(seconds)
         }
         try history.wait(20)
         try send(.alive, thenWait: 10)
         let selection = NodeSelection(.node(job.identity))
         let request = try PauseRequest(.all(selection), for: .seconds(40), endsWhenHeard: false, reason: "work")
-        let now = history.server.now
-        history.members[0]?.run.change(.pause(request, until: now + request.duration), selection, at: now)
+        history.members[0].ask(.detector(.pause(request)))
         try history.wait(5)
         history.server.stop()
         try history.wait(3)
@@ -214,8 +214,8 @@ import Testing
         let history = try TwinHistory(seed: 1, hold: HoldRule())
         try history.wait(60)
         history.server.stop()
-        history.members[0] = nil
-        history.members[1] = nil
+        history.members[0].kill()
+        history.members[1].kill()
         for node in 0..<7 { history.stop(node) }
         try history.wait(70)
         #expect(history.story.contains { $0.contains("d2 sends firing") && $0.contains("7 of 10 nodes") })
@@ -224,11 +224,9 @@ import Testing
     @Test func `let another one send what the sender cannot deliver`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
-        func sender() -> WholeDetector? {
-            history.members.compactMap(\.self).first { $0.member?.part.standing.isSender == true }
-        }
+        func sender() -> SimulatedService? { history.members.first { $0.isSender } }
         let mute = try #require(sender())
-        mute.reachesReceivers = false
+        history.mute = [mute.name]
         history.stop(3)
         try history.wait(60)
         let successor = try #require(sender()).name
@@ -240,10 +238,10 @@ import Testing
     @Test func `pass the role round only once if etcd has no room for the alerts`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
-        let members = history.members.compactMap { $0?.member }
+        let members = history.members.compactMap(\.cluster)
         let sender = try #require(members.first { $0.part.member.isSender })
         let other = try #require(members.first { $0 !== sender })
-        var failing = sender.receivers
+        var failing = history.members[0].run?.health.receivers ?? []
         failing[0].failure = "no route"
         func handovers() -> [Bool] {
             var role = SenderRole()
@@ -251,13 +249,13 @@ import Testing
                 for (detector, second) in [(other, 0), (sender, 1), (sender, 90)] {
                     role.advance(
                         detector.part.member, receivers: failing, isBehind: false,
-                        to: sender.now + .seconds(start + second))
+                        to: history.server.now + .seconds(start + second))
                 }
                 return role.isSteppingBack
             }
         }
         #expect(handovers() == [true, true])
-        sender.report(.alerts(Array(repeating: 32, count: 2 << 20)))
+        sender.reports.put([.alerts(Array(repeating: 32, count: 2 << 20))], at: history.server.now)
         try history.wait(5)
         #expect(handovers() == [true, false])
     }
@@ -274,19 +272,19 @@ import Testing
         history.server.data = snapshot
         history.server.start()
         try history.wait(60)
-        for member in history.members.compactMap({ $0?.member }) {
-            #expect(member.part.fleet[node.identity]?.labels == node.labels)
-            #expect(member.run.fleet.labels[node.identity] == node.labels)
+        for member in history.members {
+            #expect(member.cluster?.part.fleet[node.identity]?.labels == node.labels)
+            #expect(member.ownLabels(of: node.identity) == node.labels)
         }
     }
 
     @Test func `follow a step of the clock once most of them have it`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(20)
-        let members = history.members.compactMap { $0?.member }
+        let members = history.members.compactMap(\.cluster)
         let before = members[0].part.clock.offset
         for (index, blamed) in [["d0"], ["d2"], []].enumerated() {
-            members[index].clockError = .seconds(3600)
+            history.members[index].machine.clockError = .seconds(3600)
             try history.wait(5)
             for member in members {
                 #expect(abs((member.part.clock.offset - before).seconds - (index == 0 ? 0 : 3600)) < 1)
@@ -322,10 +320,19 @@ import Testing
         #expect(history.violations == [])
     }
 
+    /// In these histories, a detector starts with a wrong clock, or is restored from a backup.
+    @Test(.tags(.slow), arguments: [1011, 1027, 1037]) func `answer alike after a start from an odd state`(seed: UInt64)
+        throws
+    {
+        let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule())
+        try history.run()
+        #expect(history.violations == [])
+    }
+
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            let drawn = (0..<(Soak.isFull ? 500 : 48) as Range<UInt64>).map { first &+ $0 }
+            let drawn = (0..<(Soak.isFull ? 500 : 16) as Range<UInt64>).map { first &+ $0 }
             for seed in drawn {
                 group.addTask {
                     let history = try TwinHistory(

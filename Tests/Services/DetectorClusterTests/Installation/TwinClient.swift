@@ -1,8 +1,11 @@
 import PhiAccrual
 import PhiEvents
+import PhiRequests
 import Synchronization
 
+@testable import PhiDetectorCluster
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// A job or an operator. It says each thing to a single detector and to any detector of a cluster, as soon as the last one is answered.
 final class TwinClient {
@@ -10,21 +13,16 @@ final class TwinClient {
         case request(Ping)
         /// By ZeroMQ to all detectors, without an answer.
         case broadcast(Ping)
-        case command(String, (DetectorRun, Instant) -> Void)
+        case command(DetectorRequest)
     }
-
-    private enum Stage { case sent, synchronized, refused, answered }
-
-    private final class Call: Sendable {
-        let stage = Mutex(Stage.sent)
-        func set(_ new: Stage) { stage.withLock { $0 = new } }
-    }
+    private final class Acknowledgement: Sendable { let hasCome = Atomic(false) }
 
     var messages: [Message] = []
-    private var call: Call?
-    /// The single detector gets a command when the cluster has answered. The operator cannot count on it before.
-    private var unconfirmed: ((DetectorRun, Instant) -> Void)?
-    private(set) weak var addressee: WholeDetector?
+    /// Nil unless it waits for the answer to a ping.
+    private var acknowledgement: Acknowledgement?
+    /// Nil unless it waits for the reply to a command.
+    private var inbox: Inbox?
+    private weak var addressee: ServiceRun?
     private var sentAt = Instant(nanoseconds: 0)
     /// The detector that has not answered a ping in time, and until when it gets no further one.
     private var avoided: (name: String, until: Instant)?
@@ -34,71 +32,65 @@ final class TwinClient {
     private static let timeToAvoid = Duration.seconds(10)
 
     /// The job whose ping waits for an answer from this detector.
-    func job(awaiting detector: WholeDetector?) -> NodeIdentity? {
-        guard call != nil, addressee === detector, case .request(let ping)? = messages.first else { return nil }
+    func job(awaiting detector: SimulatedService) -> NodeIdentity? {
+        guard acknowledgement != nil, addressee === detector.run, case .request(let ping)? = messages.first else {
+            return nil
+        }
         return ping.node.identity
     }
 
     /// A client that is refused, loses its connection, or gets no answer to a ping turns to another detector.
     /// - Returns: What it has done, for the message of a failure.
-    func proceed(single: WholeDetector, members: [WholeDetector], at now: Instant, using random: inout SplitMix64)
+    func proceed(single: SimulatedService, members: [SimulatedService], at now: Instant, using random: inout SplitMix64)
         -> String?
     {
         guard let message = messages.first else { return nil }
-        if let call, let member = addressee?.member {
-            follow(call, of: message, at: member, single: single, now: now)
-            if case .request = message, self.call != nil, now - sentAt >= Self.timeout {
-                avoided = addressee.map { ($0.name, now + Self.timeToAvoid) }
-                addressee = nil
-            }
-            return nil
-        }
+        followAnswer(to: message, single: single, at: now)
+        guard addressee == nil, let message = messages.first else { return nil }
         let candidates = members.filter { member in
             guard case .request = message else { return !member.isFrozen }
             return member.name != avoided?.name || now >= avoided?.until ?? now
         }
-        guard let target = candidates.randomElement(using: &random), let member = target.member else { return nil }
+        guard let target = candidates.randomElement(using: &random) else { return nil }
         sentAt = now
-        let call = Call()
-        let isRetry = exchange(&self.call, with: call) != nil
-        addressee = target
+        addressee = target.run
         switch message {
         case .broadcast(let ping):
-            single.run.receive(ping, at: now)
-            for each in members { each.member?.receive(ping) }
-            call.set(.answered)
+            for detector in [single] + members { detector.broadcast(ping) }
+            finish()
             return "\(ping.node.identity) \(ping.report) to all"
         case .request(let ping):
-            if !isRetry { single.run.receive(ping, at: now) }
-            member.report(
-                .ping(PendingPing(ping, ticket: member.senders.add { _ in call.set(.answered) }, sentAt: now)))
+            let new = Acknowledgement()
+            if exchange(&acknowledgement, with: new) == nil { single.send(ping) }
+            target.send(ping) { _ in new.hasCome.store(true, ordering: .relaxed) }
             return "\(ping.node.identity) \(ping.report) to \(target.name)"
-        case .command(let text, _):
-            member.report(.synchronize(member.operators.add { call.set($0.problem == nil ? .synchronized : .refused) }))
-            return "\(text) at \(target.name)"
+        case .command(let request):
+            inbox = target.ask(.detector(request))
+            return "\(request) at \(target.name)"
         }
     }
 
-    private func follow(
-        _ call: Call, of message: Message, at member: ClusteredDetector, single: WholeDetector, now: Instant
-    ) {
-        let stage = call.stage.withLock { $0 }
-        if stage != .sent { unconfirmed.take()?(single.run, now) }
-        switch stage {
-        case .sent: break
-        case .refused: if now - sentAt >= .seconds(1) { addressee = nil }
-        case .answered:
-            messages.removeFirst()
-            self.call = nil
-        case .synchronized:
-            guard case .command(_, let perform) = message else { return }
-            call.set(.sent)
-            unconfirmed = perform
-            member.enqueue { member in
-                perform(member.run, member.now)
-                member.publish()
-                member.report(.confirm(member.operators.add { call.set($0.problem == nil ? .answered : .refused) }))
-            }
+    private func followAnswer(to message: Message, single: SimulatedService, at now: Instant) {
+        if acknowledgement?.hasCome.load(ordering: .relaxed) == true { return finish() }
+        if acknowledgement != nil, now - sentAt >= Self.timeout, let name = addressee?.cluster?.part.member.name {
+            avoided = (name, now + Self.timeToAvoid)
+            addressee = nil
         }
+        guard case .command(let request) = message else { return }
+        // The single detector gets a command when the cluster has answered. The operator cannot count on it before.
+        if let reply = inbox?.reply {
+            inbox = nil
+            var refusal = ""
+            if case .failure(let error) = reply { refusal = error.message }
+            if !refusal.hasPrefix("nothing was changed") { single.ask(.detector(request)) }
+            if !refusal.hasPrefix("nothing was changed"), !refusal.hasPrefix("only this detector") { return finish() }
+        }
+        if inbox == nil, now - sentAt >= .seconds(1) { addressee = nil }
+    }
+
+    private func finish() {
+        messages.removeFirst()
+        acknowledgement = nil
+        addressee = nil
     }
 }

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 import PhiRequests
 
@@ -15,9 +16,10 @@ final class TwinHistory {
 
     private var random: SplitMix64
     let server: EtcdServer
-    private let single: WholeDetector
-    private let hold: HoldRule?
-    var members: [WholeDetector?] = []
+    private let single: SimulatedService
+    private(set) var members: [SimulatedService] = []
+    /// The names of the detectors that reach no receiver.
+    var mute: Set<String> = []
     private let hasListen: Bool
     private let judge: TwinJudge
     var nodes: [NodeAnnouncement]
@@ -27,14 +29,12 @@ final class TwinHistory {
     private let clients = [TwinClient(), TwinClient(), TwinClient()]
     private var stopped: Set<NodeIdentity> = []
     private var failing: Set<NodeIdentity> = []
-    private var backups: [WholeDetector.Folder] = []
+    private var backups: [[UInt8]] = []
     private var second = 0
     private var hanging: Set<NodeIdentity> = []
     /// These jobs leave out their next run.
     private var skipping: Set<NodeIdentity> = []
     private var startOfEpisode = 0
-    /// Forwarded pings, whose senders have no answer yet.
-    private var inFlight: [(ping: PendingPing, until: Instant)] = []
 
     var story: [String] { judge.story }
     var violations: [String] { judge.violations }
@@ -42,32 +42,45 @@ final class TwinHistory {
     /// - Parameter hasListen: False if the detectors cannot reach each other. The only fault is then an outage of etcd.
     init(seed: UInt64, hold: HoldRule? = nil, hasListen: Bool = true) throws {
         self.hasListen = hasListen
-        self.hold = hold
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
+        server.clock.advance(to: Instant(nanoseconds: 0) + .seconds(1))
         nodes = try (0..<12).map {
             try NodeAnnouncement(
                 identity: NodeIdentity(group: $0 < 10 ? "web" : "jobs", name: "n\($0)"), labels: ["rack": "r\($0 / 2)"])
         }
         let judge = TwinJudge(hasListen: hasListen)
         self.judge = judge
-        single = try WholeDetector(
-            "single", replicas: nil, folder: .init(), receivers: judge.single.configuration, server: server,
-            hold: hold)
-        members = try (0..<3).map { try start($0, in: .init()) }
+        var configuration = try ServiceConfiguration(suspect: "timeout=4s", evict: "timeout=1h", hold: hold)
+        configuration.notify = judge.single.configuration
+        single = try SimulatedService(configuration.asMember("single", replicas: 1), clock: server.clock, seed: seed)
+        configuration.notify = judge.cluster.configuration
+        members = try (0..<3).map { index in
+            let machine = SimulatedMachine(beside: server)
+            if hasListen { machine.peers = { [unowned self] in members } }
+            return try SimulatedService(
+                configuration.asMember("d\(index)", replicas: 3), on: machine, seed: server.random.next())
+        }
+        for detector in all { observe(detector) }
     }
 
-    private func start(_ index: Int, in folder: WholeDetector.Folder, clockError: Duration = .zero) throws
-        -> WholeDetector
-    {
-        try WholeDetector(
-            "d\(index)", replicas: 3, folder: folder, receivers: judge.cluster.configuration, server: server,
-            hold: hold, clockError: clockError, hasListen: hasListen)
+    private func observe(_ detector: SimulatedService) {
+        let name = detector.name
+        let side = detector === single ? judge.single : judge.cluster
+        detector.machine.deliver = { [unowned self] delivery in
+            guard !mute.contains(name) else { return .unavailable("no route") }
+            return Outcome {
+                try judge.deliver(delivery, from: name, to: side, second: second, time: Timestamp(virtual: server.now))
+            }
+        }
+        let count = { [judge] (event: EventMessage) in
+            if case .runFailed? = event.meaning { judge.failureNotices[name, default: 0] += 1 }
+        }
+        if detector === single { detector.machine.onEvent = count } else { detector.machine.onEventOfCluster = count }
     }
 
-    private var all: [WholeDetector] { [single] + members.compactMap(\.self) }
-    private var reachable: [WholeDetector] { all.dropFirst().filter { $0.member?.isCutFromNodes == false } }
-
+    private var all: [SimulatedService] { [single] + members.filter { $0.run != nil } }
+    private var reachable: [SimulatedService] { members.filter { $0.run != nil && !$0.machine.isCutFromNodes } }
     private func draw<Choices: Collection>(_ choices: Choices) -> Choices.Element {
         choices[choices.index(choices.startIndex, offsetBy: .random(in: 0..<choices.count, using: &random))]
     }
@@ -96,24 +109,24 @@ final class TwinHistory {
     func wait(_ seconds: Int) throws { for _ in 0..<seconds { try step() } }
     func stop(_ index: Int) { stopped.insert(nodes[index].identity) }
 
-    func replace(_ index: Int) throws -> WholeDetector {
-        let new = try start(index, in: .init())
-        members[index] = new
-        return new
+    /// By a detector without state.
+    func replace(_ index: Int) throws -> SimulatedService {
+        members[index].loseState()
+        try members[index].start()
+        return members[index]
     }
 
     func cutPower(for seconds: Int) throws {
-        let folders = members.compactMap { $0?.kill() }
-        members = members.map { _ in nil }
+        for member in members { member.kill() }
         try wait(seconds)
-        members = try folders.enumerated().map { try start($0, in: $1) }
+        for member in members { try member.start() }
     }
 
     private func runEpisode() throws {
         let fault = hasListen ? draw(TwinFault.allCases) : .etcdAway
         var victim = draw(0..<3)
         if fault == .cutFromReceivers {
-            victim = members.firstIndex { $0?.member?.part.standing.isSender == true } ?? victim
+            victim = members.firstIndex { $0.isSender } ?? victim
         }
         startOfEpisode = second
         let begin = draw(0..<35)
@@ -122,22 +135,21 @@ final class TwinHistory {
             at: second,
             TwinAllowances.Episode(fault: fault, victim: "d\(victim)", begin: second + begin, seconds: end - begin))
         let clockError = Duration.seconds(draw([-7200, -300, 20, 300, 7200]))
-        var folder = fault == .restored && !backups.isEmpty ? backups[victim] : WholeDetector.Folder()
-        backups = members.compactMap { $0?.backup }
+        let backup = fault == .restored && !backups.isEmpty ? backups[victim] : nil
+        backups = try members.map { try $0.backUp() }
         for tick in 0..<Self.episode {
             if tick == begin {
                 judge.story.append("\(second): d\(victim) is \(fault) for \(end - begin) s (clock \(clockError))")
-                if fault.endsProcess { folder = endProcess(of: victim, by: fault) ?? folder }
-                if fault == .startedWithWrongClock {
-                    members[victim] = try start(victim, in: folder, clockError: clockError)
-                }
+                if fault.endsProcess { endProcess(of: members[victim], by: fault) }
+                if let backup { try members[victim].restore(backup) }
                 give(members[victim], fault, clockError: clockError)
+                if fault == .startedWithWrongClock { try members[victim].start() }
             } else if tick == end {
-                if end - begin > 12, members[victim]?.member?.clockError == clockError {
+                if end - begin > 12, members[victim].machine.clockError == clockError {
                     judge.judgeClock(of: victim, in: all, at: second)
                 }
                 if fault == .emptied { judge.allowances.unknownToOne.formUnion(stopped.filter { $0.group == "web" }) }
-                members[victim] = try members[victim] ?? start(victim, in: folder)
+                try members[victim].start()
                 give(members[victim], nil, clockError: .zero)
             }
             if tick == 15 { try act() }
@@ -148,39 +160,29 @@ final class TwinHistory {
         try judge.judgeAvailability(of: all, nodes, episodeLength: Self.episode)
     }
 
-    /// - Returns: The state folder, if that outlasts the fault.
-    private func endProcess(of victim: Int, by fault: TwinFault) -> WholeDetector.Folder? {
-        let detector = members[victim]
+    private func endProcess(of detector: SimulatedService, by fault: TwinFault) {
         judge.allowances.tiedNodes[startOfEpisode] = Set(judge.allowances.unknownToOne.map(\.description))
         for job in clients.compactMap({ $0.job(awaiting: detector) }) {
             judge.allowances.noteLostAnswer(of: job, at: second)
         }
-        if fault == .rebooted { detector?.member?.stop() }
-        if fault.losesDisk { noteLossOfDisk(of: victim) }
-        members[victim] = nil
-        return fault.losesDisk ? nil : detector?.kill()
-    }
-
-    private func noteLossOfDisk(of victim: Int) {
-        guard let detector = members[victim], let inheritance = detector.member?.part.standing.inheritance else {
-            return
-        }
-        let shared = String(decoding: inheritance, as: UTF8.self)
-        let own = detector.kill().ledgers.receivers.values.joined().map(\.incident.id)
+        guard fault.losesDisk else { return fault == .rebooted ? detector.stop() : detector.kill() }
+        let shared = String(decoding: detector.cluster?.part.standing.inheritance ?? [], as: UTF8.self)
+        let own = detector.run?.alerts.reconciler.saved.receivers.values.joined().map(\.incident.id) ?? []
         judge.lostIncidents.formUnion(own.filter { !shared.contains($0) })
+        detector.loseState()
     }
 
-    private func give(_ detector: WholeDetector?, _ fault: TwinFault?, clockError: Duration) {
-        detector?.reachesReceivers = fault != .cutFromReceivers
-        detector?.isDiskFull = fault == .fullDisk
+    private func give(_ detector: SimulatedService, _ fault: TwinFault?, clockError: Duration) {
+        mute = fault == .cutFromReceivers ? [detector.name] : []
         if fault == .etcdAway { server.stop() } else if !server.isUp { server.start() }
-        guard let member = detector?.member else { return }
-        if fault == .frozen { member.freeze() } else { member.wake() }
-        member.etcd.isCut = fault == .cutFromEtcd || fault == .cutFromAll
-        member.etcd.isSilent = fault == .silentWatch
-        member.etcd.changes.minDelay = .milliseconds(fault == .slow ? draw(200...2500) : 0)
-        member.isCutFromNodes = fault == .cutFromNodes || fault == .cutFromAll
-        member.clockError = fault == .wrongClock || fault == .startedWithWrongClock ? clockError : .zero
+        detector.isFrozen = fault == .frozen
+        detector.machine.isDiskFull = fault == .fullDisk
+        detector.machine.isCutFromNodes = fault == .cutFromNodes || fault == .cutFromAll
+        detector.machine.clockError = fault == .wrongClock || fault == .startedWithWrongClock ? clockError : .zero
+        guard let etcd = detector.cluster?.etcd else { return }
+        etcd.isCut = fault == .cutFromEtcd || fault == .cutFromAll
+        etcd.isSilent = fault == .silentWatch
+        etcd.changes.minDelay = .milliseconds(fault == .slow ? draw(200...2500) : 0)
     }
 
     // MARK: Nodes, jobs, and operators
@@ -192,7 +194,7 @@ final class TwinHistory {
         for _ in 0..<draw(1...3) {
             try act(on: index)
             // A cluster shows a forgotten node until the vote is over, and so accepts a pause that a single detector refuses.
-            if case .command(let text, _) = clients[2].messages.last, text.hasPrefix("forget") { break }
+            if case .command(.forget) = clients[2].messages.last { break }
         }
         judge.story.append("\(second): stopped are \(stopped), failing \(failing), hanging \(hanging)")
     }
@@ -204,28 +206,19 @@ final class TwinHistory {
         let selection = try draw([
             NodeSelection(.node(identity)), NodeSelection(groups: [], nodes: [], labels: ["rack=r\(index / 2)"]),
         ])
-        func command(_ text: String, _ action: BulkChange.Action, _ selection: NodeSelection) {
-            clients[2].messages.append(
-                .command("\(text) \(selection)") { $0.change(action, selection, sink: ReplySink { _ in }, at: $1) })
-        }
+        func command(_ request: DetectorRequest) { clients[2].messages.append(.command(request)) }
         switch draw(0..<14) {
         case 0, 1:
-            let request = try PauseRequest(.all(selection), for: .seconds(3600), endsWhenHeard: false, reason: "work")
-            command("pause", .pause(request, until: server.now + request.duration), selection)
-        case 2, 3: command("resume", .resume, selection)
-        case 4 where stopped.contains(identity): command("forget", .forget, NodeSelection(.node(identity)))
+            command(.pause(try PauseRequest(.all(selection), for: .seconds(3600), reason: "work")))
+        case 2, 3: command(.resume(.all(selection)))
+        case 4 where stopped.contains(identity): command(.forget(.node(identity)))
         case 4 where isJob:
             stopped.insert(identity)
             clients[2].messages.append(.request(Ping(.leaving, of: node)))
         case 5:
             judge.allowances.tunedEpisodes.insert(startOfEpisode)
             let policy = try draw([Policy(parsing: "timeout=\(TwinAllowances.longTimeout)s"), nil])
-            let change = PolicyChange(level: "suspect", scope: .group("web"), policy: policy)
-            clients[2].messages.append(
-                .command("tune \(policy?.description ?? "nothing")") { run, now in
-                    _ = run.fleet.tune([change], repeating: true, at: now)
-                    run.fleet.sharing?.note(change.sharedChange)
-                })
+            command(.tune(TuneRequest(level: "suspect", policy: policy, scope: .group("web"))))
         case 6 where isJob, 7 where isJob: failing.formSymmetricDifference([identity])
         case 8 where isJob: hanging.formSymmetricDifference([identity])
         case 12 where isJob, 13 where isJob: skipping.insert(identity)
@@ -259,8 +252,7 @@ final class TwinHistory {
 
     private func step() throws {
         second += 1
-        server.now = Instant(nanoseconds: 0) + .seconds(second)
-        let end = server.now + .milliseconds(950)
+        let end = server.now + .seconds(1)
         server.endLeases()
         server.written = []
         for (index, node) in nodes.enumerated() where !stopped.contains(node.identity) {
@@ -269,54 +261,20 @@ final class TwinHistory {
                 continue
             }
             let heartbeat = Heartbeat(key: node.key, incarnation: incarnations[index], sequence: UInt32(second))
-            single.run.receive(heartbeat, of: node.identity, labels: node.labels, at: server.now)
-            for detector in members.prefix(sendsOnlyToFirst.contains(node.identity) ? 1 : 3) {
-                detector?.member?.receive(heartbeat, of: node.identity, labels: node.labels, at: server.now)
+            for detector in [single] + members.prefix(sendsOnlyToFirst.contains(node.identity) ? 1 : 3) {
+                detector.send(heartbeat, from: node)
             }
         }
-        for detector in all where !detector.isFrozen { detector.run.fleet.advance(to: server.now) }
-        for job in nodes.suffix(2)
-        where single.run.detector.status(of: job.key, at: server.now)?.levels[0].verdict == .learning {
+        for job in nodes.suffix(2) where single.status(of: job.identity)?.levels[0].verdict == .learning {
             judge.allowances.learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
         }
-        while turn(), server.now < end { server.now = server.now + .milliseconds(50) }
-        server.now = end
-        for detector in all where !detector.isFrozen {
-            try detector.send { try judge.deliver($0, from: detector, second: second, time: Timestamp(virtual: end)) }
-        }
-    }
-
-    /// - Returns: Whether there is more to do.
-    private func turn() -> Bool {
-        for client in clients where !client.messages.isEmpty {
-            if let text = client.proceed(single: single, members: reachable, at: server.now, using: &random) {
-                judge.story.append("\(second):     \(text)")
+        while server.now < end {
+            for client in clients {
+                let deed = client.proceed(single: single, members: reachable, at: server.now, using: &random)
+                if let deed { judge.story.append("\(second):     \(deed)") }
             }
-        }
-        inFlight.removeAll { $0.until <= server.now }
-        for case let sender? in members {
-            if let member = sender.member, !sender.isFrozen { connect(sender, member) }
-        }
-        return members.map { $0?.member?.turn() }.contains(true) || clients.contains { !$0.messages.isEmpty }
-    }
-
-    /// Pings and questions go to the `listen` of the other detectors.
-    private func connect(_ sender: WholeDetector, _ member: ClusteredDetector) {
-        let peers = hasListen && !member.isCutFromNodes ? reachable.filter { $0 !== sender } : []
-        for pending in exchange(&sender.forwardedPings, with: []) where !peers.isEmpty {
-            for peer in peers { peer.member?.receive(pending.ping) }
-            inFlight.append((pending, server.now + PingForwarder.timeToArrive))
-        }
-        for answer in exchange(&sender.undeliveredAnswers, with: []) {
-            if inFlight.contains(where: { $0.ping.ticket == answer.ticket }) {
-                sender.undeliveredAnswers.append(answer)
-            } else {
-                member.senders.answer(answer.ticket, with: answer.outcome)
-            }
-        }
-        guard exchange(&sender.asksPeers, with: false) else { return }
-        if peers.contains(where: { !$0.isFrozen && $0.member?.part.status.works(for: sender.name) == true }) {
-            member.notePeerWorks()
+            let isIdle = clients.allSatisfy(\.messages.isEmpty)
+            server.clock.run(all, until: isIdle ? end : server.now + .milliseconds(50))
         }
     }
 }

@@ -3,6 +3,7 @@ import PhiEvents
 
 @testable import PhiDetectorService
 @testable import PhiNotifications
+@testable import WholeServiceTests
 
 /// Compares what three detectors have sent and show with a single one. In a list of detectors, the single one comes first.
 final class TwinJudge {
@@ -35,6 +36,8 @@ final class TwinJudge {
     var allowances: TwinAllowances
     /// The ids of the incidents that a detector has reported alone, and has then lost with its disk. A chat gets no end for them.
     var lostIncidents: Set<String> = []
+    /// By detector, the notices about failed runs that it has shown in this episode.
+    var failureNotices: [String: Int] = [:]
     var story: [String] = []
     private(set) var violations: [String] = []
     private var start = 0
@@ -48,8 +51,9 @@ final class TwinJudge {
         cluster.longestTimeWithoutAliveCall = 0
     }
 
-    func deliver(_ delivery: Delivery, from detector: WholeDetector, second: Int, time: Timestamp) throws -> Outcome {
-        let side = detector.member == nil ? single : cluster
+    func deliver(_ delivery: Delivery, from detector: String, to side: Side, second: Int, time: Timestamp) throws
+        -> Outcome
+    {
         guard delivery.receiver.kind != .alive else {
             side.longestTimeWithoutAliveCall = max(side.longestTimeWithoutAliveCall, second - side.lastAliveCall)
             side.lastAliveCall = second
@@ -59,7 +63,7 @@ final class TwinJudge {
         for message in delivery.messages where isLog {
             let incident = message.incident
             story.append(
-                "\(second):   \(detector.name) sends \(message.phase) \(incident.id.suffix(4)): \(incident.summary.prefix(70))"
+                "\(second):   \(detector) sends \(message.phase) \(incident.id.suffix(4)): \(incident.summary.prefix(70))"
             )
             if incident.kind == .blind, message.phase == .firing { side.ownAlerts.append(incident) }
             // An alert that is silenced after a second may be over before the cluster has had to send it.
@@ -89,7 +93,7 @@ final class TwinJudge {
     }
 
     /// Compares all episodes so far, because a new detector must know the past too.
-    func judgeAvailability(of all: [WholeDetector], _ nodes: [NodeAnnouncement], episodeLength: Int) throws {
+    func judgeAvailability(of all: [SimulatedService], _ nodes: [NodeAnnouncement], episodeLength: Int) throws {
         for start in allowances.episodes.keys.sorted() {
             let from = Instant(nanoseconds: 0) + .seconds(start)
             let figures = try all.map { try $0.availability(from: from, for: .seconds(episodeLength)) }
@@ -106,14 +110,14 @@ final class TwinJudge {
         }
     }
 
-    func judgeClock(of victim: Int, in all: [WholeDetector], at second: Int) {
+    func judgeClock(of victim: Int, in all: [SimulatedService], at second: Int) {
         for member in all.dropFirst()
         where !member.problems.contains(where: { $0.text.hasPrefix("the clock of d\(victim)") }) {
             violations.append("at \(second) s, \(member.name) does not name the clock")
         }
     }
 
-    func judgeEpisode(of all: [WholeDetector], _ nodes: [NodeAnnouncement], at second: Int) {
+    func judgeEpisode(of all: [SimulatedService], _ nodes: [NodeAnnouncement], at second: Int) {
         self.second = second
         guard let episode = allowances.episodes[start] else { return }
         for (wanted, found) in zip(single.receivers, cluster.receivers) {
@@ -122,7 +126,7 @@ final class TwinJudge {
                 Set(wanted.alerts.values.flatMap(\.nodes)), "alerts at \(found.receiver.kind)")
             expect(found.alerts.values.count { $0.kind == .blind }, 0, "alerts about the cluster")
         }
-        let notices = all.map { exchange(&$0.failureNotices, with: 0) }
+        let notices = all.map { failureNotices.removeValue(forKey: $0.name) ?? 0 }
         for (member, count) in zip(all, notices).dropFirst() {
             compare(member, with: all[0], nodes)
             if !episode.affects(member.name) { expect(count, notices[0], "notices of failed runs at \(member.name)") }
@@ -131,7 +135,7 @@ final class TwinJudge {
         judgeOwnAlerts(in: episode)
     }
 
-    private func compare(_ member: WholeDetector, with single: WholeDetector, _ nodes: [NodeAnnouncement]) {
+    private func compare(_ member: SimulatedService, with single: SimulatedService, _ nodes: [NodeAnnouncement]) {
         expect(
             member.states.filter { $1 != .trusted }, single.states.filter { $1 != .trusted }, "states at \(member.name)"
         )

@@ -1,5 +1,7 @@
 import PhiAccrual
 
+@testable import WholeServiceTests
+
 /// Knows what the processes of a `LeadWorld` really do, and finds the promises of `phi lead` that they break.
 struct LeadJudge {
     enum Breach: String {

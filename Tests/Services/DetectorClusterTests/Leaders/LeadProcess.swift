@@ -1,6 +1,7 @@
 import PhiAccrual
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// One run of `phi lead --node --exec` in virtual time: the real candidacy and rules, and a job with its guard.
 final class LeadProcess {
@@ -45,7 +46,7 @@ final class LeadProcess {
         leadership = Leadership(hasJob: true, node: node)
         let candidate = Candidate(
             id: "\(id)", node: node, host: "image", pid: 1, job: service.job, command: service.command)
-        if service.claims { candidacy = Candidacy(candidate, in: GroupName("g"), keys: ClusterLife.keys, etcd: etcd) }
+        if service.claims { candidacy = Candidacy(candidate, in: GroupName("g"), keys: EtcdServer.keys, etcd: etcd) }
     }
 
     /// Whether its job runs, or has succeeded and need not run again.
@@ -87,7 +88,7 @@ final class LeadProcess {
     }
 
     private func ask(at now: Instant) throws {
-        let leader = Stored<LeaderRecord>(try etcd.read(ClusterLife.keys.leader(GroupName("g")), at: 0).version)
+        let leader = Stored<LeaderRecord>(try etcd.read(EtcdServer.keys.leader(GroupName("g")), at: 0).version)
         let claim = try candidacy?.claim(leader, spentToken: leadership.spentToken) ?? .none
         apply(leadership.receive(Leader(leader), claim: claim, asked: now, at: now))
     }

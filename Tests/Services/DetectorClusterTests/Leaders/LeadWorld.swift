@@ -1,8 +1,10 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
+@testable import PhiNotifications
 @testable import WholeServiceTests
 
 /// A random life of machines with `phi beat` and `phi lead`, detectors with a pager, and etcd, in virtual time.
@@ -28,7 +30,7 @@ final class LeadWorld {
     private let services: [LeadProcess.Service]
     private let server: EtcdServer
     private let pager = ModelReceiver(.pagerduty)
-    private var detectors: [WholeDetector] = []
+    private var detectors: [SimulatedService] = []
     private var machines: [Machine] = []
     private var processes: [LeadProcess] = []
     private var random: SplitMix64
@@ -46,9 +48,15 @@ final class LeadWorld {
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
         let count = seed % 4 == 0 ? 2 : 1
-        detectors = try (0..<count).map {
-            try WholeDetector(
-                "d\($0)", replicas: count, folder: .init(), receivers: [pager.receiver], server: server, hold: nil)
+        var configuration = try ServiceConfiguration(suspect: "timeout=4s", evict: "timeout=1h")
+        configuration.notify = [pager.receiver]
+        detectors = try (0..<count).map { index in
+            let machine = SimulatedMachine(beside: server)
+            machine.deliver = { [unowned self] delivery in
+                Outcome { try pager.receive(delivery, second: second, time: Timestamp(virtual: server.now)) }
+            }
+            return try SimulatedService(
+                configuration.asMember("d\(index)", replicas: count), on: machine, seed: server.random.next())
         }
         // In some worlds only the first node has a candidate.
         let isAlone = claims && seed % 3 == 0
@@ -78,7 +86,7 @@ final class LeadWorld {
 
     private func draw(_ range: ClosedRange<Int>) -> Int { .random(in: range, using: &random) }
 
-    private var leader: Stored<LeaderRecord> { Stored(server.data.keys[ClusterLife.keys.leader(GroupName("g"))]) }
+    private var leader: Stored<LeaderRecord> { Stored(server.data.keys[EtcdServer.keys.leader(GroupName("g"))]) }
 
     private func note(fault text: String) {
         story.append("\(second) s: \(text)")
@@ -125,14 +133,14 @@ final class LeadWorld {
         let struck = draw(0...1) == 0 ? [draw(0...services.count - 1)] : Array(services.indices)
         let own = struck.compactMap { machines[index].processes[$0] }
         let place = "machine \(index) \(struck)"
-        let detector = detectors[draw(0...detectors.count - 1)].member
+        let detector = detectors[draw(0...detectors.count - 1)]
         switch draw(0...12) {
         case 0, 1: fault("\(place) loses etcd") { for process in own { process.etcd.isCut = $0 } }
         case 2:
             fault("\(place) loses answers", canLast: false) { for process in own { process.etcd.losesAnswers = $0 } }
         case 3: fault("machine \(index) loses the detectors") { self.machines[index].isCutFromDetectors = $0 }
-        case 4: fault("a detector loses etcd", canLast: false) { detector?.etcd.isCut = $0 }
-        case 5: fault("a detector loses the nodes", canLast: false) { detector?.isCutFromNodes = $0 }
+        case 4: fault("a detector loses etcd", canLast: false) { detector.cluster?.etcd.isCut = $0 }
+        case 5: fault("a detector loses the nodes", canLast: false) { detector.machine.isCutFromNodes = $0 }
         case 6: fault("etcd is away", canLast: false) { [server] in if $0 { server.stop() } else { server.start() } }
         case 7:
             fault("'phi lead' freezes on \(place)") {
@@ -176,7 +184,6 @@ final class LeadWorld {
     private func pass(seconds: Int) throws {
         for _ in 0..<seconds {
             second += 1
-            server.now = Instant(nanoseconds: 0) + .seconds(second)
             let due = repairs.filter { $0.second <= second }
             repairs.removeAll { $0.second <= second }
             for repair in due {
@@ -185,28 +192,24 @@ final class LeadWorld {
             }
             server.endLeases()
             server.written = []
-            for index in machines.indices { beat(index) }
-            for detector in detectors { detector.run.fleet.advance(to: server.now) }
+            for index in machines.indices { try beat(index) }
             for _ in 0..<5 {
-                for detector in detectors { _ = detector.member?.turn() }
+                server.clock.run(detectors, until: server.now + .milliseconds(200))
                 for process in processes { process.turn() }
                 judge.examineJobs(of: processes)
-                server.now = server.now + .milliseconds(190)
-            }
-            for detector in detectors {
-                try detector.send { try pager.receive($0, second: second, time: Timestamp(virtual: server.now)) }
             }
             examine()
         }
     }
 
-    private func beat(_ index: Int) {
+    private func beat(_ index: Int) throws {
         machines[index].sequence += 1
         let machine = machines[index]
         guard machine.isUp, !machine.isCutFromDetectors else { return }
         let heartbeat = Heartbeat(
             key: NodeKey(of: machine.node), incarnation: machine.incarnation, sequence: machine.sequence)
-        for detector in detectors { detector.member?.receive(heartbeat, of: machine.node, at: server.now) }
+        let announcement = try NodeAnnouncement(identity: machine.node, labels: [:])
+        for detector in detectors { detector.send(heartbeat, from: announcement) }
     }
 
     // MARK: Promises
@@ -221,7 +224,7 @@ final class LeadWorld {
             story.append("\(second) s:   \(leader.value?.node ?? "no node") leads with \(leader.token ?? 0)")
         }
         let areDetectorsSound = detectors.allSatisfy {
-            $0.member?.etcd.isCut == false && $0.member?.isCutFromNodes == false
+            $0.cluster?.etcd.isCut == false && !$0.machine.isCutFromNodes
         }
         let scene = LeadJudge.Scene(
             second: second, processes: processes, leader: leader.value?.node, token: leader.token,

@@ -1,13 +1,14 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// Nodes, detectors, and etcd in virtual time. It knows the truth, and notes where the cluster breaks a promise.
 struct ClusterLife {
     struct Node {
-        let identity: NodeIdentity
-        let key: NodeKey
+        let announcement: NodeAnnouncement
         /// The detectors that it sends to.
         var knows: Set<String>
         var isUp = true
@@ -18,16 +19,19 @@ struct ClusterLife {
         var excused: Instant?
         /// When it last sent a heartbeat.
         var lastBeat = Instant(nanoseconds: 0)
+
+        var identity: NodeIdentity { announcement.identity }
+        var key: NodeKey { announcement.key }
     }
-    static let keys = ClusterKeys(cluster: "c")
-    static let leaders = keys.prefix + "leader/"
+    /// The notices `away` and `back` that were not checked yet.
+    private final class Absences { var unchecked: [(detector: String, node: NodeIdentity, isAway: Bool)] = [] }
 
     let server: EtcdServer
     let replicas: Int
     var nodes: [Node] = []
-    var detectors: [String: ClusteredDetector] = [:]
-    /// After its pause, a node whose interval a detector has lost gets minutes before its verdict.
-    var hasLostIntervals = false
+    /// Those that run.
+    var detectors: [String: SimulatedService] = [:]
+    private let absences = Absences()
     /// What happened, for the message of a failure.
     private(set) var story: [String] = []
     private(set) var broken: [String] = []
@@ -43,16 +47,31 @@ struct ClusterLife {
 
     mutating func addNode(to group: String, knowing: Set<String>) throws {
         let identity = try NodeIdentity(group: group, name: "n\(nodes.count)")
-        nodes.append(Node(identity: identity, key: NodeKey(of: identity), knows: knowing))
+        nodes.append(Node(announcement: try NodeAnnouncement(identity: identity, labels: [:]), knows: knowing))
     }
 
-    mutating func start(_ name: String, from state: ClusteredDetector.State = .init()) throws {
-        detectors[name] = try ClusteredDetector(name, replicas: replicas, state: state, server: server)
-        detectors[name]?.members = try ClusterMembers(state.journal)
+    /// - Parameter configuration: Nil gives the levels timeouts of 3 s and 6 s.
+    mutating func start(_ name: String, configuration: ServiceConfiguration? = nil) throws {
+        let own =
+            try configuration
+            ?? ServiceConfiguration(
+                suspect: "mistakes=1/1d,after=3s,within=3500ms", evict: "mistakes=1/1d,after=6s,within=6500ms")
+        let machine = SimulatedMachine(beside: server)
+        machine.onEventOfCluster = { [absences] event in
+            guard let node = event.node, case .absence(let change)? = event.meaning else { return }
+            absences.unchecked.append((name, node, change.awayLevels > 0))
+        }
+        detectors[name] = try SimulatedService(
+            own.asMember(name, replicas: replicas), on: machine, seed: server.random.next())
+    }
+
+    mutating func startAgain(_ detector: SimulatedService) throws {
+        try detector.start()
+        detectors[detector.name] = detector
     }
 
     var view: ClusterView {
-        var view = ClusterView(Self.keys)
+        var view = ClusterView(EtcdServer.keys)
         for version in server.data.keys.values { view.apply(version) }
         return view
     }
@@ -61,18 +80,9 @@ struct ClusterLife {
 
     mutating func pass(seconds: Int) {
         for _ in 0..<seconds where broken.isEmpty {
-            let (end, names) = (now + .seconds(1), names)
             server.endLeases()
             for index in nodes.indices { beat(index) }
-            for name in names { detectors[name]?.advance(to: now) }
-            var isBusy = true
-            while isBusy, now < end {
-                server.now = now + .milliseconds(25)
-                isBusy = names.count { detectors[$0]?.turn() == true } > 0
-                // The last detector may have written something that the first has not read.
-                isBusy = isBusy || detectors.values.contains { $0.etcd.hasChanges }
-            }
-            server.now = end
+            server.clock.run(names.compactMap { detectors[$0] }, until: now + .seconds(1))
             checkWrites()
             checkAbsences()
         }
@@ -87,11 +97,10 @@ struct ClusterLife {
             isLeaving: isLeaving)
         var (isHeard, isCut) = (false, false)
         for (name, detector) in detectors {
-            if let until = node.pausedUntil, until > now { detector.pause(node.identity, until: until, at: now) }
             guard node.isUp, node.knows.contains(name) else { continue }
-            detector.receive(heartbeat, of: node.identity, at: now)
-            isHeard = isHeard || detector.takesPart && !detector.isCutFromNodes
-            isCut = isCut || detector.isCutFromNodes
+            detector.send(heartbeat, from: node.announcement)
+            isHeard = isHeard || detector.takesPart && !detector.machine.isCutFromNodes
+            isCut = isCut || detector.machine.isCutFromNodes
         }
         // A lone vote decides.
         let isAtMercy = isCut && (replicas == 1 || !node.knows.isSuperset(of: detectors.keys))
@@ -103,10 +112,10 @@ struct ClusterLife {
     /// What must hold for each write.
     private mutating func checkWrites() {
         for (version, seen) in exchange(&server.written, with: []) {
-            if version.key.hasPrefix(Self.leaders), let token = Stored<LeaderRecord>(version).token {
+            if version.key.hasPrefix(EtcdServer.leaders), let token = Stored<LeaderRecord>(version).token {
                 expect(token > seen, "token: a detector gave \(token) after it saw \(seen)")
             }
-            guard version.key.hasPrefix(Self.keys.feed.start + "suspect/"),
+            guard version.key.hasPrefix(EtcdServer.keys.feed.start + "suspect/"),
                 case .transition(let change)? = ClusterEvent(version)?.message, change.to == .suspected,
                 let node = nodes.first(where: { $0.identity.name == change.node })
             else { continue }
@@ -121,15 +130,13 @@ struct ClusterLife {
 
     /// No pause takes a living node from the members, or brings a dead one back.
     private mutating func checkAbsences() {
-        for name in names {
-            for (identity, isAway) in detectors[name]?.members?.dequeueAbsences() ?? [] {
-                guard let node = nodes.first(where: { $0.identity == identity }) else { continue }
-                let isExcused = node.excused.map { now - $0 < .seconds(15) } ?? false
-                // A detector without etcd knows only what it hears itself.
-                let isAlone = detectors[name]?.part.member.table.isAlone == true
-                expect(!isAway || isExcused || isAlone, "blame: the living \(identity) is away at \(name)")
-                expect(isAway || now - node.lastBeat < .seconds(15), "revival: the dead \(identity) is back at \(name)")
-            }
+        for (name, identity, isAway) in exchange(&absences.unchecked, with: []) {
+            guard let node = nodes.first(where: { $0.identity == identity }) else { continue }
+            let isExcused = node.excused.map { now - $0 < .seconds(15) } ?? false
+            // A detector without etcd knows only what it hears itself.
+            let isAlone = detectors[name]?.cluster?.part.member.table.isAlone == true
+            expect(!isAway || isExcused || isAlone, "blame: the living \(identity) is away at \(name)")
+            expect(isAway || now - node.lastBeat < .seconds(15), "revival: the dead \(identity) is back at \(name)")
         }
     }
 
@@ -141,18 +148,20 @@ struct ClusterLife {
             let (name, isPresent) = (node.identity, view.presence(of: node.identity) != 0)
             let verdicts = view.nodes[name]?.record.value?.verdicts ?? []
             // People are told of a node whose only detector is gone.
-            if !isPresent, detectors.values.allSatisfy({ $0.part.member.doubts.unheard.lasting.contains(name) }) {
+            if !isPresent,
+                detectors.values.allSatisfy({ $0.cluster?.part.member.doubts.unheard.lasting.contains(name) == true })
+            {
                 let isHeard = node.isUp && node.knows.contains { detectors[$0] != nil }
                 if !isHeard { continue }
             }
-            let isMember = detectors.values.flatMap { $0.members?.isMemberAtLevels(name) ?? [] }
+            let isMember = detectors.values.flatMap { $0.isMemberAtLevels(name) }
             guard node.isUp else {
-                if node.pausedUntil != nil, !hasLostIntervals, isMember.contains(true) {
+                if node.pausedUntil != nil, isMember.contains(true) {
                     found.append("dead: \(name) is a member")
                 }
                 if isPresent { found.append("dead: \(name) is present") }
                 if verdicts.contains(.trusted),
-                    node.pausedUntil.map({ $0 < now - .seconds(hasLostIntervals ? 660 : 10) }) ?? true
+                    node.pausedUntil.map({ $0 < now - .seconds(10) }) ?? true
                 {
                     found.append("dead: \(name) is trusted")
                 }
@@ -165,8 +174,10 @@ struct ClusterLife {
             }
             if !isPresent { found.append("living: \(name) is absent") }
             if isMember.contains(false) { found.append("living: \(name) is no member") }
-            let owners = detectors.values.first?.part.member.owners[node.key.firstByte] ?? []
-            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.part.status.warning == nil }) {
+            let owners = detectors.values.first?.cluster?.part.member.owners[node.key.firstByte] ?? []
+            if node.knows.isDisjoint(with: owners),
+                detectors.values.allSatisfy({ $0.cluster?.part.status.warning == nil })
+            {
                 found.append("unreported: \(name) reaches none of its owners")
             }
         }
@@ -177,7 +188,7 @@ struct ClusterLife {
                 found.append("leader: \(name) has none that is present")
                 continue
             }
-            let seen = detectors.values.compactMap { $0.etcd.tokens[Self.keys.leader(name)] }.max() ?? 0
+            let seen = detectors.values.compactMap { $0.cluster?.etcd.tokens[EtcdServer.keys.leader(name)] }.max() ?? 0
             if token < seen { found.append("token: \(name) has \(token) after \(seen)") }
         }
         let leases = Dictionary(grouping: server.data.keys.values.map(\.lease).filter { $0 != 0 }) { $0 }

@@ -3,6 +3,7 @@ import PhiEvents
 import Testing
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// The versions in the registrations of the releases from 0.2.0 to 0.8.0.
 private let olderVersions: [Int?] = [nil, 1, 2, 3, 4]
@@ -15,7 +16,7 @@ private let olderVersions: [Int?] = [nil, 1, 2, 3, 4]
         _ = life.server.grant(999, for: .seconds(seconds))
         life.server.data.leases.insert(999)
         life.server.data.commit(
-            Transaction(operations: [.put(ClusterLife.keys.detector(name), json: registration, lease: 999)]))
+            Transaction(operations: [.put(EtcdServer.keys.detector(name), json: registration, lease: 999)]))
     }
 
     @Test(arguments: olderVersions) mutating func `refuses to join if that is older than 0.9.0`(version: Int?) throws {
@@ -41,7 +42,7 @@ private let olderVersions: [Int?] = [nil, 1, 2, 3, 4]
         life.pass(seconds: 10)
         register("old", version: version)
         life.pass(seconds: 60)
-        let status = try #require(life.detectors["a"]?.part.status)
+        let status = try #require(life.detectors["a"]?.cluster?.part.status)
         #expect(life.broken == [] && status.scope == .cluster)
         #expect(status.differences == ["the detector old is older than version 0.9.0: stop it, and upgrade it"])
     }
@@ -50,7 +51,7 @@ private let olderVersions: [Int?] = [nil, 1, 2, 3, 4]
         register("other", version: 5, release: "0.9.0")
         try life.start("a")
         life.pass(seconds: 20)
-        let status = try #require(life.detectors["a"]?.part.status)
+        let status = try #require(life.detectors["a"]?.cluster?.part.status)
         #expect(life.broken == [] && status.scope == .cluster && status.differences == [])
         #expect(status.warning == "the detector other runs version 0.9.0: finish the upgrade")
         let own = try #require(life.view.detectors["a"]?.value)

@@ -1,6 +1,8 @@
 import PhiAccrual
+import PhiRequests
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// Faults of nodes, detectors, and etcd, one after the other. Nodes die and return during each.
 struct RandomClusterLife {
@@ -58,7 +60,7 @@ struct RandomClusterLife {
         world.expectCalm(within: Self.maxRecovery)
         let shards = world.detectors.values.reduce(0) { $0 + $1.shards.count }
         // A deaf detector without nodes in its share has no reason to change its mind.
-        let hasDeaf = world.detectors.values.contains { $0.part.member.hearing.isDeaf }
+        let hasDeaf = world.detectors.values.contains { $0.isDeaf }
         world.expect(
             hasDeaf || shards == 256 * min(world.replicas, names.count), "handover: \(shards) shards are watched")
     }
@@ -73,25 +75,25 @@ struct RandomClusterLife {
             guard names.count > 1 else { return }
             let name = anyDetector()
             world.note("\(name) stops")
-            if let lease = world.detectors.removeValue(forKey: name)?.session.lease?.id {
+            if let lease = world.detectors.removeValue(forKey: name)?.cluster?.session.lease?.id {
                 world.server.data.end(lease: lease)
             }
             churn(for: 5)
         case .restart:
-            let states = stop([anyDetector()])
+            let stopped = stop([anyDetector()])
             churn(for: draw(0...8))
-            try start(states)
+            try start(stopped)
         case .restartOfAll: try restartAll()
         case .splitFromEtcd:
             let detector = world.detectors[anyDetector()]
-            detector?.etcd.isCut = true
+            detector?.cluster?.etcd.isCut = true
             churn(for: draw(3...25))
-            detector?.etcd.isCut = false
+            detector?.cluster?.etcd.isCut = false
         case .splitFromNodes:
             let detector = names.count > 1 ? world.detectors[anyDetector()] : nil
-            detector?.isCutFromNodes = true
+            detector?.machine.isCutFromNodes = true
             churn(for: draw(3...45))
-            detector?.isCutFromNodes = false
+            detector?.machine.isCutFromNodes = false
         case .outage:
             world.server.stop()
             churn(for: draw(1...20))
@@ -127,31 +129,36 @@ struct RandomClusterLife {
         try world.start("d\(lastDetector)")
     }
 
-    private mutating func stop(_ names: [String], keepsState: Bool? = nil) -> [(String, ClusteredDetector.State)] {
-        names.map { name in
-            let (kept, detector) = (
-                keepsState == true ? draw(1...2) : draw(0...2), world.detectors.removeValue(forKey: name)
-            )
-            if kept == 1 { world.hasLostIntervals = true }
-            world.note("\(name) is killed, and keeps \(["nothing", "its verdicts", "its state"][kept])")
-            return (name, (kept == 0 ? nil : detector?.state(isLearned: kept == 2, at: world.now)) ?? .init())
+    private mutating func stop(_ names: [String], keepsState: Bool = false) -> [SimulatedService] {
+        names.compactMap { name in
+            let detector = world.detectors.removeValue(forKey: name)
+            switch draw(keepsState ? 1...2 : 0...2) {
+            case 0:
+                world.note("\(name) loses its state")
+                detector?.loseState()
+            case 1:
+                world.note("\(name) is killed")
+                detector?.kill()
+            default:
+                world.note("\(name) is stopped")
+                detector?.stop()
+            }
+            return detector
         }
     }
 
-    private mutating func start(_ states: [(String, ClusteredDetector.State)]) throws {
-        for (name, state) in states { try world.start(name, from: state) }
-        // A detector needs two heartbeats to know an interval again. A node that dies between them has minutes.
-        if world.hasLostIntervals { world.pass(seconds: 3) }
+    private mutating func start(_ stopped: [SimulatedService]) throws {
+        for detector in stopped { try world.startAgain(detector) }
     }
 
     private mutating func restartAll() throws {
-        let (states, index) = (stop(names), draw(0...world.nodes.count - 1))
+        let (stopped, index) = (stop(names), draw(0...world.nodes.count - 1))
         world.server.stop()
         let isWatched = world.nodes[index].isUp && world.nodes[index].pausedUntil == nil
         crash(index)
         world.pass(seconds: draw(1...5))
         world.server.start()
-        try start(states)
+        try start(stopped)
         world.pass(seconds: 40)
         let isTrusted = world.view.nodes[world.nodes[index].identity]?.record.value?[0] == .trusted
         world.expect(
@@ -165,14 +172,14 @@ struct RandomClusterLife {
         if let index = leader() { crash(index) }
         churn(for: draw(5...20))
         world.server.stop()
-        let states = draw(0...2) == 0 || restoresAll ? stop(names, keepsState: true) : []
+        let stopped = draw(0...2) == 0 || restoresAll ? stop(names, keepsState: true) : []
         churn(for: draw(1...8))
         world.server.data = snapshot
         let writes = [0, 3, 30, 300, 300][draw(0...(restoresAll ? 0 : 4))]
         world.note("etcd is back at revision \(snapshot.revision), and other programs write \(writes) times")
         for _ in 0..<writes { world.server.data.commit(Transaction(operations: [.put("/other", [])])) }
         world.server.start()
-        try start(states)
+        try start(stopped)
         churn(for: 3)
     }
 
@@ -186,7 +193,9 @@ struct RandomClusterLife {
     private mutating func pause() throws {
         guard let index = leader() else { return }
         world.note("\(world.nodes[index].identity) is paused")
-        world.nodes[index].pausedUntil = world.now + .seconds(draw(0...1) == 0 ? 20 : 3600)
+        let time = Duration.seconds(draw(0...1) == 0 ? 20 : 3600)
+        world.nodes[index].pausedUntil = world.now + time
+        world.detectors[anyDetector()]?.ask(.detector(.pause(try PauseRequest(world.nodes[index].identity, for: time))))
         world.pass(seconds: 2)
         crash(index)
         world.pass(seconds: draw(0...8))

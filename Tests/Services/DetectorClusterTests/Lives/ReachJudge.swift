@@ -2,6 +2,7 @@ import PhiAccrual
 import PhiEvents
 
 @testable import PhiDetectorCluster
+@testable import WholeServiceTests
 
 /// Compares a cluster with the truth of a `ReachLife`, once a second.
 ///
@@ -55,7 +56,7 @@ struct ReachJudge {
             guard sender.kind != .probed, change.incarnation == sender.incarnation else { return nil }
             let timeout = ReachLife.timeouts[change.level == "suspect" ? 0 : 1]
             // A detector that is cut off delays no death beyond its lease. One that stops must have been asked before.
-            let cutOff = life.away?.state == nil || age < 15 ? life.away?.name : nil
+            let cutOff = life.away?.detector.run != nil || age < 15 ? life.away?.detector.name : nil
             for silence in 0..<timeout - 1 {
                 guard let name = listeners(forSeconds: 10, until: life.second - silence).first(where: { $0 != cutOff })
                 else { continue }
@@ -91,7 +92,7 @@ struct ReachJudge {
             }
             // Without a second detector that knows the node, the lossy one decides in its own time.
             let knowing = life.names.filter {
-                life.world.detectors[$0]?.run.published[sender.identity]?[0].map(knows) == true
+                life.world.detectors[$0]?.status(of: sender.identity).map(knows) == true
             }
             let isUsual = knowing.count > 2 || life.lossy.map(knowing.contains) != true
             for (level, timeout) in ReachLife.timeouts.enumerated() {
@@ -107,8 +108,8 @@ struct ReachJudge {
             return nil
         }
 
-        private func knows(_ last: TransitionMessage) -> Bool {
-            last.incarnation == sender.incarnation && last.samples >= 2 && last.to != .left
+        private func knows(_ status: NodeStatus) -> Bool {
+            status.incarnation == sender.incarnation && status.samples >= 2 && status.levels[0].verdict != .left
         }
 
         /// People are told of a node whose only listener is gone.
@@ -123,7 +124,7 @@ struct ReachJudge {
             }
             let missing = Set(life.names).subtracting(sender.reach)
             for name in life.names {
-                let warning = life.world.detectors[name]?.part.status.warning ?? ""
+                let warning = life.world.detectors[name]?.cluster?.part.status.warning ?? ""
                 if life.second > 290, !warning.isEmpty { return "reaches all, but \(name) warns: \(warning)" }
                 guard life.lossy.map(sender.reach.contains) != true, !missing.isEmpty else { continue }
                 let namesBoth =

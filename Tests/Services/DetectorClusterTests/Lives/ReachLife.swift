@@ -1,8 +1,10 @@
 import PhiAccrual
+import PhiConfiguration
 import PhiEvents
 
 @testable import PhiDetectorCluster
 @testable import PhiDetectorService
+@testable import WholeServiceTests
 
 /// Senders that reach a changing subset of the detectors, as behind a load balancer or a firewall, and goodbyes that only some
 /// detectors get. Meanwhile detectors restart and are cut off, and one of them may have a lossy link and long timeouts.
@@ -11,7 +13,7 @@ struct ReachLife {
         enum Kind: CaseIterable { case zeroMQ, http, probed }
         enum State { case up, dead, left }
 
-        let identity: NodeIdentity
+        let node: NodeAnnouncement
         let kind: Kind
         var state = State.up
         var reach: Set<String>
@@ -27,6 +29,8 @@ struct ReachLife {
         var arrivals: [String: [Int]] = [:]
         /// What TCP has yet to deliver over the lossy link.
         var delayed: [Heartbeat] = []
+
+        var identity: NodeIdentity { node.identity }
     }
 
     /// The timeouts of the two levels at a detector with a good link, in seconds.
@@ -39,8 +43,8 @@ struct ReachLife {
     private(set) var second = 0
     /// The last second in which a detector was away.
     private(set) var troubleAt = Int.min / 2
-    /// The detector that is cut off or stopped, with its state folder if it has stopped.
-    private(set) var away: (name: String, until: Int, state: ClusteredDetector.State?)?
+    /// The detector that is cut off or stopped.
+    private(set) var away: (detector: SimulatedService, until: Int)?
     private var random: SplitMix64
 
     init(seed: UInt64) throws {
@@ -48,11 +52,11 @@ struct ReachLife {
         names = (1...[3, 3, 3, 2, 5][Int(seed % 5)]).map { "d\($0)" }
         lossy = seed % 2 == 1 && names.count > 2 ? names[0] : nil
         world = ClusterLife(replicas: names.count, minLease: .seconds(1))
-        for name in names { try start(name, from: .init()) }
+        for name in names { try start(name) }
         for (index, kind) in (Sender.Kind.allCases + [.zeroMQ, .http]).enumerated() {
-            let identity = try NodeIdentity(group: "g\(index)", name: "\(kind)")
+            let node = try NodeAnnouncement(identity: NodeIdentity(group: "g\(index)", name: "\(kind)"), labels: [:])
             senders.append(
-                Sender(identity: identity, kind: kind, reach: Set(names), incarnation: kind == .zeroMQ ? 1 : 0))
+                Sender(node: node, kind: kind, reach: Set(names), incarnation: kind == .zeroMQ ? 1 : 0))
         }
     }
 
@@ -112,14 +116,14 @@ struct ReachLife {
     /// A URL that is removed from some lists goes on at the other detectors.
     private mutating func sayGoodbye(_ index: Int) {
         let sender = senders[index]
-        let addressees = sender.reach.intersection(someDetectors()).filter { $0 != lossy && $0 != away?.name }
+        let addressees = sender.reach.intersection(someDetectors()).filter { $0 != lossy && $0 != away?.detector.name }
         guard addressees.contains(where: { sender.arrivals[$0, default: []].count > 3 }) else { return }
         world.note("\(sender.identity) says goodbye to \(addressees.sorted())")
         senders[index].goodbyeAt = second
         senders[index].sequence += 1
         var goodbye = heartbeat(of: senders[index])
         goodbye.report = .leaving
-        for name in addressees { world.detectors[name]?.receive(goodbye, of: sender.identity, at: world.now) }
+        for name in addressees { send(goodbye, of: sender, to: world.detectors[name]) }
         if sender.kind == .probed, addressees != sender.reach, chance(oneIn: 2) {
             senders[index].reach.subtract(addressees)
         } else {
@@ -129,7 +133,7 @@ struct ReachLife {
 
     private func heartbeat(of sender: Sender) -> Heartbeat {
         Heartbeat(
-            key: NodeKey(of: sender.identity), incarnation: sender.incarnation, sequence: sender.sequence,
+            key: sender.node.key, incarnation: sender.incarnation, sequence: sender.sequence,
             announcedInterval: 1_000_000_000)
     }
 
@@ -148,17 +152,20 @@ struct ReachLife {
         }
     }
 
-    private mutating func deliver(_ heartbeat: Heartbeat, of index: Int, to name: String) {
-        guard let detector = world.detectors[name], !detector.isCutFromNodes else { return }
-        let node = senders[index].identity
-        detector.receive(heartbeat, of: node, at: world.now)
-        guard detector.run.detector.knows(heartbeat.key) else { return }
-        switch senders[index].kind {
-        case .zeroMQ: detector.run.fleet.note(NodeAddresses.Peer(address: "localhost", role: .node), of: heartbeat.key)
+    private func send(_ heartbeat: Heartbeat, of sender: Sender, to detector: SimulatedService?) {
+        switch sender.kind {
+        case .zeroMQ: detector?.send(heartbeat, from: sender.node)
+        case .http: detector?.send(HeartbeatCall(heartbeat.report, of: sender.node, interval: 1_000_000_000))
         case .probed:
-            detector.run.fleet.note(probe: FailureReason("", of: node, probing: "tcp://site:80"), at: world.now)
-        case .http: break
+            detector?.send(FailureReason(naming: "tcp://site:80", of: sender.identity).frame, through: nil)
+            detector?.send(heartbeat, of: sender.node)
         }
+    }
+
+    private mutating func deliver(_ heartbeat: Heartbeat, of index: Int, to name: String) {
+        guard let detector = world.detectors[name], !detector.machine.isCutFromNodes else { return }
+        send(heartbeat, of: senders[index], to: detector)
+        guard detector.shards.contains(heartbeat.key.firstByte) else { return }
         if senders[index].arrivals[name]?.last != second { senders[index].arrivals[name, default: []].append(second) }
         if heartbeat.sequence > senders[index].highestHeard { senders[index].newsAt = second }
         senders[index].highestHeard = max(senders[index].highestHeard, heartbeat.sequence)
@@ -166,39 +173,33 @@ struct ReachLife {
 
     // MARK: Detectors
 
-    private mutating func start(_ name: String, from state: ClusteredDetector.State) throws {
-        let levels = try zip(["suspect", "evict"], Self.timeouts).map {
-            try Level(name: $0, policy: Policy(parsing: "timeout=\(name == lossy ? 5 * $1 : $1)s"))
-        }
-        world.detectors[name] = try ClusteredDetector(
-            name, replicas: names.count, state: state, server: world.server,
-            configuration: .init(levels: levels, model: .adaptive(), seed: 1))
+    private mutating func start(_ name: String) throws {
+        let policies = Self.timeouts.map { "timeout=\(name == lossy ? 5 * $0 : $0)s" }
+        try world.start(name, configuration: ServiceConfiguration(suspect: policies[0], evict: policies[1]))
     }
 
     private mutating func disturbDetector() {
         guard let name = names.randomElement(using: &random), let detector = world.detectors[name] else { return }
-        let end = second + .random(in: 2...25, using: &random)
+        away = (detector, second + .random(in: 2...25, using: &random))
         guard chance(oneIn: 2) else {
             world.note("\(name) is cut off")
-            detector.etcd.isCut = true
-            detector.isCutFromNodes = true
-            return away = (name, end, nil)
+            detector.cluster?.etcd.isCut = true
+            return detector.machine.isCutFromNodes = true
         }
         world.note("\(name) stops")
         detector.stop()
-        away = (name, end, detector.state(isLearned: true, at: world.now))
         world.detectors[name] = nil
     }
 
     private mutating func endTrouble() throws {
-        guard let (name, end, state) = away else { return }
+        guard let (detector, end) = away else { return }
         troubleAt = second
         guard second >= end else { return }
-        world.note("\(name) is back")
+        world.note("\(detector.name) is back")
         away = nil
-        for index in senders.indices { senders[index].arrivals[name] = nil }
-        if let state { return try start(name, from: state) }
-        world.detectors[name]?.etcd.isCut = false
-        world.detectors[name]?.isCutFromNodes = false
+        for index in senders.indices { senders[index].arrivals[detector.name] = nil }
+        try world.startAgain(detector)
+        detector.cluster?.etcd.isCut = false
+        detector.machine.isCutFromNodes = false
     }
 }

@@ -37,8 +37,8 @@ final class CarrierWorld {
         service = try SimulatedService(
             configuration, clock: SimulatedClock(at: Instant(nanoseconds: now)), isPrompt: true)
         random = SplitMix64(seed: seed)
-        service.onIncident = { [unowned self] in changes.append($0) }
-        service.onEvent = { [unowned self] event in
+        service.machine.onIncident = { [unowned self] in changes.append($0) }
+        service.machine.onEvent = { [unowned self] event in
             guard case .transition(let change) = event, change.level == "suspect", change.to == .suspected else {
                 return
             }

@@ -34,7 +34,7 @@ final class SteadyNodes {
         }
         service = try SimulatedService(
             configuration, clock: SimulatedClock(at: Instant(nanoseconds: 0)), isPrompt: true)
-        service.onEvent = { [unowned self] event in
+        service.machine.onEvent = { [unowned self] event in
             if case .transition(let change) = event, change.to == .suspected, let node = event.node {
                 suspected.insert(node)
             }

@@ -53,8 +53,8 @@ final class ProbeWorld {
         configuration.incidents.waits.stated[.everyone] = wait
         service = try SimulatedService(
             configuration, clock: SimulatedClock(at: Instant(nanoseconds: now)), isPrompt: true)
-        service.onIncident = { [unowned self] in changes.append((service.now.nanoseconds, $0)) }
-        service.onEvent = { [unowned self] event in
+        service.machine.onIncident = { [unowned self] in changes.append((service.now.nanoseconds, $0)) }
+        service.machine.onEvent = { [unowned self] event in
             guard case .transition(let change) = event, change.level == "suspect" else { return }
             verdicts.append((service.now.nanoseconds, change.to))
         }

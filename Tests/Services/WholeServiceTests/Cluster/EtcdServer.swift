@@ -1,12 +1,15 @@
 import PhiAccrual
 
 @testable import PhiDetectorCluster
-@testable import WholeServiceTests
 
 /// etcd in virtual time: with leases that end, outages, snapshots, and a disk that may be slow.
 final class EtcdServer {
+    /// Those of the cluster of all simulated detectors.
+    static let keys = ClusterKeys(cluster: "c")
+    static let leaders = keys.prefix + "leader/"
+
     var data = SimulatedEtcd()
-    var now = Instant(nanoseconds: 0)
+    let clock: SimulatedClock
     private(set) var isUp = true
     /// Connections do not outlast it.
     private(set) var run = 0
@@ -23,10 +26,13 @@ final class EtcdServer {
     /// For the delays of all parts.
     var random: SplitMix64
 
-    init(minLease: Duration, seed: UInt64 = 1) {
+    init(minLease: Duration, seed: UInt64 = 1, clock: SimulatedClock = SimulatedClock(at: Instant(nanoseconds: 0))) {
+        self.clock = clock
         self.minLease = minLease
         random = SplitMix64(seed: seed)
     }
+
+    var now: Instant { clock.now }
 
     func stop() { (isUp, run) = (false, run + 1) }
 
@@ -78,7 +84,6 @@ final class EtcdConnection: ClusterStore {
     init(to server: EtcdServer) { self.server = server }
 
     var now: Instant { max(server.now, busyUntil) }
-    var isBusy: Bool { busyUntil > server.now }
     func error(_ reason: EtcdError.Reason) -> EtcdError { EtcdError(endpoint: "etcd", reason: reason) }
 
     func connect() throws(EtcdError) {
@@ -89,7 +94,7 @@ final class EtcdConnection: ClusterStore {
     }
 
     private func pass(_ versions: [KeyVersion]) -> [KeyVersion] {
-        for version in versions where version.key.hasPrefix(ClusterLife.leaders) {
+        for version in versions where version.key.hasPrefix(EtcdServer.leaders) {
             tokens[version.key] = max(tokens[version.key] ?? 0, Stored<LeaderRecord>(version).token ?? 0)
         }
         return versions
@@ -136,7 +141,8 @@ final class EtcdConnection: ClusterStore {
         watch = (range, revision, server.run)
     }
 
-    var hasChanges: Bool { !changes.isEmpty || !isSilent && watch?.after ?? .max < server.data.revision }
+    /// When its watch has something for it.
+    var nextChange: Instant { !isSilent && watch?.after ?? .max < server.data.revision ? now : changes.nextDue }
 
     func dequeueChanges() throws(EtcdError) -> [KeyVersion] {
         try connect()

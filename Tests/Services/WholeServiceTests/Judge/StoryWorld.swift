@@ -56,7 +56,7 @@ final class StoryWorld {
         self.story = story
         service = try SimulatedService(configuration, clock: SimulatedClock(at: Self.start), seed: story.seed)
         nodes = try Cast.nodes.map { Node(announcement: try NodeAnnouncement(identity: $0, labels: [:])) }
-        service.deliver = { [unowned self] delivery in
+        service.machine.deliver = { [unowned self] delivery in
             guard receiverTrouble == nil else { return .unavailable("no answer") }
             for message in delivery.messages { judge.note(message, at: second) }
             summaries += delivery.messages.map(\.incident.summary)

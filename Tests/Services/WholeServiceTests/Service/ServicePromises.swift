@@ -4,6 +4,7 @@ import PhiIncidents
 import PhiStateStore
 import Testing
 
+@testable import PhiDetectorCluster
 @testable import PhiDetectorService
 @testable import PhiNotifications
 
@@ -11,6 +12,16 @@ import Testing
 final class ServicePromises {
     private var lastPublished: (epoch: UInt64, sequence: UInt64)?
     private var lastAtAlerting: UInt64 = 0
+    private let checksOrder: Bool
+
+    /// - Parameter checksOrder: False if `Alerting` gets the verdicts of a cluster or a quorum, which have other numbers.
+    init(checksOrder: Bool) { self.checksOrder = checksOrder }
+
+    /// The state folder is gone, or was replaced.
+    func forgetEarlierRuns() {
+        lastPublished = nil
+        lastAtAlerting = 0
+    }
 
     /// A process that dies loses nothing that subscribers have seen.
     func check(restored log: EventLog) {
@@ -29,7 +40,7 @@ final class ServicePromises {
     }
 
     func check(atAlerting inputs: [Alerting.Input]) {
-        for case .tracker(.events(let events)) in inputs {
+        for case .tracker(.events(let events)) in inputs where checksOrder {
             for event in events where event.kind == .transition {
                 require(event.place.sequence > lastAtAlerting, "incidents get the verdicts out of order")
                 require(event.place.sequence <= lastPublished?.sequence ?? 0, "incidents get an unpublished verdict")
@@ -45,6 +56,13 @@ final class ServicePromises {
         for incident in lastStates.values {
             require(open.contains(incident.id) == (incident.ended == nil), "the view lacks a change of an incident")
         }
+    }
+
+    func check(_ effects: ClusterEffects, of part: ClusterPart) {
+        guard !effects.journal.isEmpty, case let nodes = part.member.table.unexplainedNodes, !nodes.isEmpty else {
+            return
+        }
+        Issue.record("no rule explains the verdicts on \(nodes)")
     }
 
     private func require(_ holds: Bool, _ fault: Comment) { if !holds { Issue.record(fault) } }

@@ -4,7 +4,12 @@ import PhiEvents
 import PhiZeroMQ
 import Synchronization
 
-@testable import PhiDetectorService
+protocol SimulatedProcess: AnyObject {
+    /// When it has something to do.
+    var nextStep: Instant { get }
+    /// Takes all steps that are due now.
+    func turn()
+}
 
 /// The time of all simulated parts. It moves only between their steps.
 final class SimulatedClock: VirtualClock {
@@ -17,10 +22,13 @@ final class SimulatedClock: VirtualClock {
 
     var now: Instant { Instant(nanoseconds: nanoseconds.load(ordering: .relaxed)) }
 
-    var clocks: ServiceClocks {
-        ServiceClocks(
-            monotonic: LoopClock(virtual: self), boot: { self.now },
-            wall: { Timestamp(virtual: self.now).unixNanoseconds })
+    /// Lets the processes take all their steps up to an instant.
+    func run(_ processes: [any SimulatedProcess], until end: Instant) {
+        while let next = processes.lazy.map(\.nextStep).min(), next <= end {
+            advance(to: next)
+            for process in processes { process.turn() }
+        }
+        advance(to: end)
     }
 
     func advance(to instant: Instant) { nanoseconds.store(max(now, instant).nanoseconds, ordering: .relaxed) }
