@@ -41,6 +41,30 @@ extension Watch {
         #expect(watch.opened.map(\.subject) == strangers(1...4))
     }
 
+    /// The promise: a death after a page is in a new incident, and in no earlier one. The converse: deaths before any page share one.
+    @Test(arguments: 0..<200 as Range<UInt64>) func `are one page only if none of them has paged yet`(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        var watch = watch(of: 40)
+        var time = 100.0
+        var bursts: [[String]] = []
+        for _ in 0..<Int.random(in: 2...4, using: &random) {
+            let first = bursts.joined().count + 1
+            let burst = strangers(first...first + .random(in: 0...3, using: &random))
+            watch.set(burst, .suspected, at: time, apart: .random(in: 0...0.9, using: &random))
+            bursts.append(burst)
+            time += .random(in: 25...70, using: &random)
+        }
+        watch.run(to: 999)
+        var paged: Set<String> = []
+        let news = watch.opened.map { Set($0.nodes).filter { paged.insert($0).inserted } }
+        let wanted = bursts.flatMap { burst -> [Set<String>] in
+            burst.count >= 3 ? [Set(burst)] : burst.map { Set([$0]) }
+        }
+        #expect(news == wanted, "\(watch.lines)")
+        let updates = watch.messages.filter { $0.change.step == .changed }
+        #expect(updates.allSatisfy { update in watch.opened.contains { $0.nodes == update.incident.nodes } })
+    }
+
     @Test func `count a dead host once`() {
         var watch = watch(of: 30)
         watch.place(strangers(1...5), at: "10.0.0.5")

@@ -25,6 +25,8 @@ struct Outage: Sendable {
     var hasTakenOver = false
     /// Why it has begun anew since the last finding; nil if it has not.
     var renewal: Finding.Renewal?
+    /// When it opened, if that was in this run.
+    var opening = Timestamp.distantPast
     /// When its newest member failed.
     var lastFailure = Timestamp.distantPast
     /// Whether a member that is no job has come back.
@@ -62,9 +64,8 @@ struct Outage: Sendable {
         if isFirstRunWithSameError(slot, in: fleet) { return false }
         if fleet.hasOutlived(slot, onset) { return true }
         if hasOnlyJobs(thatFailedLongBefore: slot, in: fleet) { return true }
-        // Nodes that share only a moment explain no failure at another time, such as a run that a job misses at night.
-        let isLater = fleet.lastFailure(of: slot).earlier(by: IncidentTiming.spreading) > max(onset, lastFailure)
-        if isPartial, cause == .domain(.fleet), isLater { return true }
+        // Nodes that share only a moment explain no failure that comes after their page.
+        if isPartial, cause == .domain(.fleet), fleet.lastFailure(of: slot) > max(opening, lastFailure) { return true }
         // To be in a domain with most of the fleet says little about a node. So such an outage grows only while failures keep coming.
         guard let id = domain(in: fleet), 2 * fleet.domains[id].watched > fleet.domains[Domains.fleet].watched else {
             return false

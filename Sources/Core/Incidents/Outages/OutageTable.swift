@@ -18,6 +18,7 @@ struct OutageTable: Sendable {
     /// that were left.
     mutating func begin(_ cause: Cause, for nodes: [Slot], in fleet: Fleet, at now: Instant) {
         var outage = Outage(cause, since: nodes.map(fleet.lastFailure).min() ?? .distantPast, at: now)
+        outage.opening = fleet.alerts.lastMoment.time(of: now)
         if case .domain = cause { outage.isPartial = true }
         if let earlier = outages[cause] {
             guard earlier.wasRepaired || nodes.contains(where: { earlier.isOutlived(by: $0, in: fleet) }) else {

@@ -6,7 +6,8 @@ import PhiCMath
 /// A failure is a single node, or a domain that is down, such as a host with its pods. So two dead hosts count as two failures,
 /// however many pods they have. If both are in one of eight racks, chance hardly explains that. If both are in one of two zones,
 /// it does. Nodes of one group run the same program, so three of them need no such proof.
-/// Failures that share only the moment are an outage of the fleet, if a fleet of that size rarely has so many by chance.
+/// Failures that share only the moment are an outage of the fleet, if a fleet of that size rarely has so many by chance, and
+/// none of them had paged before the last one.
 struct Wave {
     typealias Match = DomainSearch.Match
 
@@ -44,8 +45,8 @@ struct Wave {
         var found: [Match] = []
         for var candidate in ranked(domainsOf: failures, in: fleet) {
             candidate.failures.removeAll { !remaining.contains($0) }
-            if candidate.id == Domains.fleet, let due {
-                candidate.failures.removeAll { failures[$0].count == 1 && !due.contains(failures[$0][0]) }
+            if candidate.id == Domains.fleet {
+                candidate.failures = sharingMoment(candidate.failures, of: failures, in: fleet)
             }
             let members = candidate.failures.flatMap { failures[$0] }
             var match = Match(domain: candidate.id, nodes: members, isConclusive: true)
@@ -61,6 +62,14 @@ struct Wave {
         return found
     }
 
+    /// The failures that the moment alone may join. Whoever has got a page for a harmless death would not be called again for a later one.
+    private func sharingMoment(_ indices: [Int], of failures: [[Fleet.Slot]], in fleet: Fleet) -> [Int] {
+        let dueOnes = indices.filter { failures[$0].count > 1 || due?.contains(failures[$0][0]) != false }
+        let last = dueOnes.lazy.flatMap { failures[$0] }.map(fleet.lastFailure).max() ?? time
+        let lastInstant = fleet.alerts.lastMoment.instant(of: last)
+        return dueOnes.filter { failures[$0].allSatisfy { fleet[clock: $0]?.openedAt ?? .never >= lastInstant } }
+    }
+
     /// The least likely coincidence comes first. Of the others, the domain with the most failures does.
     private func ranked(domainsOf failures: [[Fleet.Slot]], in fleet: Fleet) -> [Candidate] {
         var inside: [Domains.ID: [Int]] = [:]
@@ -70,7 +79,7 @@ struct Wave {
             }
         }
         // A node that such an outage has not taken in has outlived it.
-        for outage in outages { inside[outage.domain] = nil }
+        for outage in outages where outage.domain != Domains.fleet { inside[outage.domain] = nil }
         let ranks = inside.filter { $0.value.count > 1 }.map { id, indices in
             let candidate = Candidate(id: id, failures: indices)
             let domain = fleet.domains[id]
