@@ -86,6 +86,8 @@ package struct IncidentTracker: Sendable {
     package var forecast: AlertForecast { AlertForecast(of: troubles.fleet, level: settings.level) }
     package var sizeOfForecast: Int { troubles.fleet.alerts.clocks.count + troubles.fleet.alerts.debts.count }
     package var stalls: GroupStalls { troubles.fleet.alerts.stalls }
+    /// Save the incidents whenever it changes.
+    package var unfinishedGrace: StartGrace? { hasSnapshot ? troubles.unfinishedGrace : troubles.fleet.alerts.grace }
 
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
@@ -213,6 +215,7 @@ package struct IncidentTracker: Sendable {
         var missing = Set(troubles.fleet.slots.keys).union(troubles.replacements.replaced)
         var decidedByFirstLevel: Set<NodeIdentity> = []
         troubles.evidenceOfFirstLevel = [:]
+        if !hasSnapshot { troubles.beginGrace(at: now) }
         for verdict in snapshot.verdicts(snapshot.firstLevel) {
             if newLevel != snapshot.firstLevel { troubles.follow(firstLevel: verdict, at: now) }
             guard verdict.verdict != .new else { continue }
@@ -234,7 +237,7 @@ package struct IncidentTracker: Sendable {
             troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
         }
         for node in missing.sortedByName() { troubles.drop(node, at: now) }
-        troubles.shortages.noteSnapshot(at: now)
+        troubles.shortages.noteSnapshot(knownSince: troubles.fleet.alerts.snapshotKnownSince.take() ?? now)
         if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
         level = newLevel
         firstLevel = snapshot.firstLevel
@@ -347,7 +350,8 @@ package struct IncidentTracker: Sendable {
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(
             level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
-            replaced: troubles.savedReplacements, stalls: stalls.times, waiting: troubles.waiting(for: open, moment)
+            replaced: troubles.savedReplacements, stalls: stalls.times, waiting: troubles.waiting(for: open, moment),
+            grace: unfinishedGrace
         ).bytes
     }
 
@@ -388,6 +392,7 @@ package struct IncidentTracker: Sendable {
         }
         troubles.restore(replaced: saved.replaced, at: now)
         troubles.fleet.alerts.stalls.adopt(saved.stalls, at: time)
+        troubles.fleet.alerts.grace = saved.grace
         troubles.removeFormerDuplicates()
         troubles.restore(waiting: saved.waiting, at: Moment(now: now, time: time))
     }

@@ -3,7 +3,7 @@ import PhiBinaryCoding
 
 /// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 6.
 ///
-/// Version 6 only adds the `waiting` nodes. Without any, it writes version 5, which the older detectors of a cluster can read too.
+/// Version 6 only adds `waiting` and `grace`. Without them, it writes version 5, which the older detectors of a cluster can read too.
 struct SavedIncidents {
     private static let version: UInt8 = 6
     private static let savedLosses: [Incident.EndReason] = [.merged, .forgotten, .recovered, .left]
@@ -44,10 +44,12 @@ struct SavedIncidents {
     var stalls: [String: Timestamp] = [:]
     /// The dead nodes that the detector has dropped before their alert was due.
     var waiting: [Node] = []
+    var grace: StartGrace?
 
     var bytes: [UInt8] {
         var writer = BinaryWriter()
-        writer.write(waiting.isEmpty ? 5 : Self.version)
+        let needsVersion6 = !waiting.isEmpty || grace != nil
+        writer.write(needsVersion6 ? Self.version : 5)
         writer.write(level) { $0.write($1) }
         writer.write(lastEventTime?.unixNanoseconds)
         writer.write(list: closed) { $0.write(incident: $1) }
@@ -67,7 +69,12 @@ struct SavedIncidents {
             $0.write($1.key)
             $0.write($1.value.unixNanoseconds)
         }
-        if !waiting.isEmpty { writer.write(list: waiting) { $0.write(node: $1) } }
+        guard needsVersion6 else { return writer.bytes }
+        writer.write(list: waiting) { $0.write(node: $1) }
+        writer.write(grace) {
+            $0.write($1.began.unixNanoseconds)
+            $0.write($1.lastStart.unixNanoseconds)
+        }
         return writer.bytes
     }
 }
@@ -111,6 +118,9 @@ extension SavedIncidents {
             stalls[group] = Timestamp(unixNanoseconds: try reader.integer())
         }
         for _ in 0..<(version > 5 ? try reader.count(ofBytes: 8) : 0) { waiting.append(try reader.node(of: version)) }
+        if version > 5, let began = try reader.optionalTimestamp() {
+            grace = StartGrace(began: began, lastStart: Timestamp(unixNanoseconds: try reader.integer()))
+        }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }
 }

@@ -19,14 +19,18 @@ struct Shortages: Sendable {
     }
 
     var nextDeadline: Instant? { dueTimers.next }
+    /// Whether a group is short of nodes, and its incident is not due yet.
+    var areWaiting: Bool { dueTimers.count > 0 }
 
     static func subject(of group: String) -> Subject { Subject(.group, group, group: group) }
 
     mutating func noteChange(in group: String) { if minimums[group] != nil { changed.insert(group) } }
 
     /// The detector may have just started, so its nodes get time to connect.
-    mutating func noteSnapshot(at now: Instant) {
-        earliestOpening = now + IncidentTiming.grace
+    /// - Parameter since: Since when observers have had such a snapshot. That is earlier if they keep restarting.
+    mutating func noteSnapshot(knownSince since: Instant) {
+        earliestOpening = since + IncidentTiming.grace
+        for group in minimums.keys where shortSince[group] == nil { shortSince[group] = since }
         changed.formUnion(minimums.keys)
     }
 

@@ -43,6 +43,7 @@ package struct Alerting: Sendable {
     private var isSaved = true
     private var hasSaveFailed = false
     private var savedStalls: GroupStalls
+    private var savedGrace: StartGrace?
     /// The `droppedRevision` that the view has.
     private var shownDrops = 0
     private var commonCause: Set<NodeKey> = []
@@ -67,6 +68,7 @@ package struct Alerting: Sendable {
         self.now = now
         view = View(at: now)
         savedStalls = tracker.stalls
+        savedGrace = tracker.unfinishedGrace
         expectedAt = now
         resumption = now
         lastFromSource = now
@@ -182,7 +184,7 @@ package struct Alerting: Sendable {
         if now >= nextForecast {
             view.forecast = tracker.forecast
             nextForecast = now + Self.restPerForecastNode * tracker.sizeOfForecast
-            if tracker.stalls.isNews(after: savedStalls) { isSaved = false }
+            if tracker.stalls.isNews(after: savedStalls) || tracker.unfinishedGrace != savedGrace { isSaved = false }
         }
         guard !update.isEmpty else { return }
         isSaved = false
@@ -227,6 +229,7 @@ package struct Alerting: Sendable {
             effects.savedForOthers = tracker.savedForOthers(at: now, time: time)
         }
         savedStalls = tracker.stalls
+        savedGrace = tracker.unfinishedGrace
         isSaved = true
     }
 

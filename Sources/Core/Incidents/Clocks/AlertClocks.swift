@@ -13,6 +13,10 @@ struct AlertClocks: Sendable {
     var awaitedProbes = AwaitedProbes()
     /// The nodes that the detector refuses, as far as an incident about that refusal speaks for them.
     var refused: Set<NodeIdentity> = []
+    /// That of this run, or of the last one until this run has its verdicts.
+    var grace: StartGrace?
+    /// While the first snapshot is applied: since when observers have known its suspicions.
+    var snapshotKnownSince: Instant?
     var clocks: [Slot: AlertClock] = [:]
     private(set) var debts: [Slot: SilenceDebt] = [:]
 

@@ -11,7 +11,8 @@ extension NodeTroubles {
         let suspectedAt = fleet.alerts.instant(of: verdict.suspectedAt, at: now)
         let began = verdict.isJob ? fleet.startOfTrouble(ofJob: slot, verdict, suspectedAt: suspectedAt) : suspectedAt
         let debt = fleet.alerts.debts[slot] ?? .none
-        var clock = verdict.grounds.clock(began: began, knownAt: now, debt: debt, isJob: verdict.isJob)
+        let knownAt = max(began, fleet.alerts.snapshotKnownSince ?? now)
+        var clock = verdict.grounds.clock(began: began, knownAt: knownAt, debt: debt, isJob: verdict.isJob)
         if verdict.isSilence { clock.noteMissedHeartbeat(dueAt: suspectedAt - verdict.silence + verdict.interval) }
         if let time = fleet.timeForNextRun(of: slot, verdict, at: now) {
             clock.noteNextRun(endingBy: suspectedAt + time)

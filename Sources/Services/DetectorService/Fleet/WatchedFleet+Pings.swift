@@ -12,13 +12,10 @@ extension WatchedFleet {
 
     /// - Precondition: The ping's node is announced.
     mutating func receive(_ ping: Ping, sentAt: Instant? = nil, at now: Instant) {
-        let key = ping.node.key
         var input = input(for: ping, at: now)
         input.age = max(0, (now - (sentAt ?? now)).nanoseconds)
-        if let reason = ping.reason {
-            reportUnlessSuspicionWill(reason, output: ping.output, of: key, at: now)
-            note(reason, at: now)
-        }
+        if ping.report == .failed { reportUnlessSuspicionWill(ping, at: now) }
+        if let reason = ping.reason { note(reason, at: now) }
         apply(.ping(input, at: now))
     }
 
@@ -45,16 +42,18 @@ extension WatchedFleet {
         return ping.heartbeat.map { JobPing(inFormOf: $0, details) } ?? JobPing(.started, of: ping.node.key, details)
     }
 
-    /// A node that is suspected or paused already gets no transition that could quote the reason, so it gets a notice.
-    private mutating func reportUnlessSuspicionWill(
-        _ reason: FailureReason, output: String, of key: NodeKey, at now: Instant
-    ) {
-        guard let status = detector.status(of: key, at: now),
-            status.levels[0].verdict == .suspected || status.pause != nil, reason.text != failure(of: status)
-        else { return }
+    /// A job that is suspected or paused already gets no transition for a failed run, so it gets a notice. In a pause, only a new
+    /// reason is worth one.
+    private mutating func reportUnlessSuspicionWill(_ ping: Ping, at now: Instant) {
+        guard let status = detector.status(of: ping.node.key, at: now) else { return }
+        let isNews =
+            status.pause == nil ? status.levels[0].verdict == .suspected : ping.reason?.text != failure(of: status)
+        guard isNews else { return }
+        let reason = ping.reason?.text ?? "a run has failed"
+        let node = ping.node.identity
         report(
-            .runFailed(reason: reason.text, output: reason.text.hasSuffix(output) ? nil : output), of: reason.node,
-            labels: labels[reason.node])
+            .runFailed(reason: reason, output: reason.hasSuffix(ping.output) ? nil : ping.output), of: node,
+            labels: labels[node])
     }
 
     /// For each job that these events suspect, adds why its last run failed.
