@@ -7,10 +7,11 @@ import PhiPlatformFoundation
 ///   - input: Its standard input; nil: the same as for this process, and so for `output`.
 ///   - errors: Its standard error, if that is not `output`.
 ///   - inheritsFiles: Whether it gets the other open files that this process has inherited.
+///   - group: The group that it joins instead of leading a new one.
 func startGroupLeader(
     _ arguments: [String], adding environment: [String: String] = [:], hiding hidden: Set<String> = [],
     input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil,
-    inheritsFiles: Bool = false
+    inheritsFiles: Bool = false, joining group: ProcessGroup? = nil
 ) throws(CannotRun) -> pid_t {
     var process = pid_t()
     let program = arguments.first ?? ""
@@ -18,7 +19,7 @@ func startGroupLeader(
     func spawn(_ arguments: borrowing CStrings, _ variables: borrowing CStrings) -> Int32 {
         spawnGroupLeader(
             &process, program, arguments: arguments.pointers, environment: variables.pointers, input: input,
-            output: output, errors: errors ?? output, inheritsFiles: inheritsFiles)
+            output: output, errors: errors ?? output, inheritsFiles: inheritsFiles, group: group?.leader ?? 0)
     }
     let inherited = ProcessInfo.processInfo.environment.filter { !hidden.contains($0.key) }
     let variables = inherited.merging(environment) { $1 }.map { "\($0)=\($1)" }

@@ -33,8 +33,11 @@ package struct Supervisor: Sendable {
     }
 
     /// Starts the program. Call it once.
-    /// - Parameter stopTimeout: Time from a requested stop, or from the program's end, to SIGKILL; nil: no limit.
-    package func start(_ program: Program, stopTimeout: Duration?, output: OutputTail? = nil) throws(CannotRun)
+    /// - Parameters:
+    ///   - stopTimeout: Time from a requested stop, or from the program's end, to SIGKILL; nil: no limit.
+    ///   - isMeantToEnd: If it is not, any end may be its answer to a stop that has reached it first, and so is reported 100 ms later.
+    package func start(_ program: Program, stopTimeout: Duration?, isMeantToEnd: Bool = true, output: OutputTail? = nil)
+        throws(CannotRun)
         -> AsyncStream<Event>
     {
         // The kernel ends all other processes together with process 1.
@@ -56,7 +59,9 @@ package struct Supervisor: Sendable {
 
         let (events, continuation) = AsyncStream<Event>.makeStream()
         let (thread, code) = SystemThread.start(name: "phi-supervise") { [signals] in
-            var run = SupervisorRun(program, in: group, signals: signals, stopTimeout: stopTimeout) {
+            var run = SupervisorRun(
+                program, in: group, signals: signals, stopTimeout: stopTimeout, isMeantToEnd: isMeantToEnd
+            ) {
                 continuation.yield($0)
             }
             let status = run.supervise()

@@ -6,6 +6,7 @@ struct SupervisorRun {
     private let group: ProcessGroup
     private let signals: SignalQueue
     private let stopTimeout: Duration?
+    private let isMeantToEnd: Bool
     private let emit: (Supervisor.Event) -> Void
     private let jobControl: JobControl?
 
@@ -15,6 +16,7 @@ struct SupervisorRun {
     private var stopStart: ContinuousClock.Instant?
     private var killTime: ContinuousClock.Instant?
     private var hasProgramEnded = false
+    private var witness: InterruptWitness?
 
     /// The signals of which a process may die in a clean stop. The reader in a pipeline may end first.
     private static let signalsOfStop: Set = [SIGTERM, SIGINT, SIGPIPE]
@@ -28,11 +30,12 @@ struct SupervisorRun {
     private static let usualStopTime: Duration = .seconds(90)
 
     init(
-        _ program: Program, in group: ProcessGroup, signals: SignalQueue, stopTimeout: Duration?,
+        _ program: Program, in group: ProcessGroup, signals: SignalQueue, stopTimeout: Duration?, isMeantToEnd: Bool,
         emit: @escaping (Supervisor.Event) -> Void
     ) {
         (self.program, self.group, self.signals) = (program, group, signals)
         (self.stopTimeout, self.emit) = (stopTimeout, emit)
+        self.isMeantToEnd = isMeantToEnd
         jobControl = JobControl(for: group)
     }
 
@@ -43,7 +46,10 @@ struct SupervisorRun {
         defer { jobControl?.end() }
         ChildTable.track(group: group.leader)
         var status = waitForProgram()
-        if stopSignals.isEmpty, status.isCaused(by: [SIGTERM, SIGINT]) { lookForStopRequest(behind: status) }
+        dismissWitness()
+        if stopSignals.isEmpty, !isMeantToEnd || status.isCaused(by: [SIGTERM, SIGINT]) {
+            lookForStopRequest(behind: status)
+        }
         if stopSignals.isEmpty { jobControl?.reclaimTerminal() }
         stopStart = stopStart ?? .now
 
@@ -84,11 +90,15 @@ struct SupervisorRun {
         while true {
             var status: Int32 = 0
             guard waitpid(group.leader, &status, WNOHANG | WUNTRACED) == group.leader else {
+                if witness?.hasEnded == true { dismissWitness() }
                 applyNextSignal(within: .seconds(3600))  // SIGCHLD is one of them
                 continue
             }
             if status & 0xff == 0x7f {
-                jobControl?.groupWasSuspended(by: status >> 8 & 0xff)
+                let number = status >> 8 & 0xff
+                let needsTerminal = number == SIGTTIN || number == SIGTTOU
+                if needsTerminal, !isMeantToEnd, witness == nil { witness = InterruptWitness(in: group) }
+                jobControl?.groupWasSuspended(by: number)
                 continue
             }
             ChildTable.remove(group.leader)
@@ -97,7 +107,12 @@ struct SupervisorRun {
         }
     }
 
-    /// Finds the request behind a stop signal that reached the program directly. Without one, the program was killed.
+    private mutating func dismissWitness() {
+        guard witness.take()?.dismiss() == true else { return }
+        stopSignals.insert(SIGINT)
+    }
+
+    /// Finds the request behind a stop signal that reached the program directly. Without one, no one has asked for its end.
     private mutating func lookForStopRequest(behind status: ExitStatus) {
         if status.isCaused(by: [SIGINT]), jobControl?.isGroupInForeground == true { stopSignals = [SIGINT] }  // Ctrl-C
         let end = ContinuousClock.now + Self.signalSkew

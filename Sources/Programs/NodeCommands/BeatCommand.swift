@@ -18,8 +18,8 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
             node. After SIGKILL there is no goodbye, and the node is suspected.
 
             With a program after --, or a shell command in --while, it sends heartbeats as long as that runs, and exits with \
-            its status. If the program fails or cannot be started, detectors get a failure report and suspect the node at \
-            once. If 'phi beat' is killed, the program ends too.
+            its status. If the program ends by itself or cannot be started, detectors get a failure report and suspect the node at \
+            once. With --finishes, a success is a goodbye instead. If 'phi beat' is killed, the program ends too.
 
             Signals are passed on to the program, so SIGHUP can reload it. After SIGTERM, SIGINT, or the time of --for, \
             heartbeats continue until all processes of the program's group have ended. The node then says goodbye.
@@ -87,6 +87,11 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         name: .customLong("while"),
         help: ArgumentHelp("Run this shell command as the program.", valueName: "command"))
     var command: String?
+    @Flag(
+        help:
+            "The program is meant to end: say goodbye if it succeeds. Otherwise each end that no one has asked for is a failure."
+    )
+    var finishes = false
     @Option(
         name: .customLong("for"), help: ArgumentHelp("Stop after this time, with a goodbye.", valueName: "duration"))
     var timeText: String?
@@ -142,9 +147,11 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
             problems.append("--every is longer than a year: leave it out, and detectors learn the interval")
         }
+        if once, finishes { problems.append("--finishes means nothing with --once: leave it out") }
         if !lines, pattern != nil { problems.append("--pattern needs --lines") }
         let aboutProgram = [
             ("--send-output", job.sendOutput), ("--stop-timeout", stopTimeout != nil), ("--for", once && time != nil),
+            ("--finishes", finishes),
         ]
         for (option, isGiven) in aboutProgram where isGiven && program == nil {
             problems.append("\(option) needs a program: name it after --, or use --while")
@@ -212,19 +219,18 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
     private func run(_ program: Program) async throws {
         let supervisor = try Supervisor()
         let publisher = try startPublisher()
-        let start = ContinuousClock.now
+        var mayEnd = finishes
         let status = await run(program, under: supervisor) { ending in
-            if case .failed(let reason) = ending {
-                await publisher.fail(reason: reason)
-            } else if ending == .finished {
-                await publisher.leave(backWithin: ServiceManager.plannedAbsence)
+            switch ending {
+            case .interrupted: mayEnd = true
+            case .failed(let reason): await publisher.fail(reason: reason)
+            case .finished where mayEnd: await publisher.leave(backWithin: ServiceManager.plannedAbsence)
+            default:
+                await publisher.fail(reason: "exit status 0, although no one has stopped it")
+                Console.note(
+                    "the program has ended by itself, which is a failure: if it is meant to end, add --finishes, or --once for a job"
+                )
             }
-        }
-        if status == 0, let everyText, let every, every > .seconds(1), ContinuousClock.now - start < every {
-            Console.warn(
-                "the program ended within one interval, and a missed run will not alert: "
-                    + "to watch a job, write 'phi beat --once --every \(everyText)'; to repeat a check, use 'phi probe'"
-            )
         }
         if status != 0 { throw ExitCode(status) }
     }
@@ -296,7 +302,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
     {
         let events: AsyncStream<Supervisor.Event>
         do {
-            events = try supervisor.start(program, stopTimeout: stopTimeout, output: output)
+            events = try supervisor.start(program, stopTimeout: stopTimeout, isMeantToEnd: once, output: output)
         } catch {
             await onEnding(.failed(reason: "exit status \(error.exitStatus): \(error)"))
             Console.error("\(error)")

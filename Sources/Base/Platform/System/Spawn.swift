@@ -6,10 +6,12 @@ import PhiCLinux
 /// - Parameters:
 ///   - arguments: C strings that end with nil, and so does `environment`.
 ///   - inheritsFiles: Whether it gets our other files that are not marked close-on-exec.
+///   - group: The process group that it joins instead of leading a new one.
 /// - Returns: 0, or the `errno`.
 package func spawnGroupLeader(
     _ process: inout pid_t, _ path: String, arguments: [UnsafeMutablePointer<CChar>?],
-    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?, errors: Int32?, inheritsFiles: Bool
+    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?, errors: Int32?, inheritsFiles: Bool,
+    group: pid_t = 0
 ) -> Int32 {
     var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
     posix_spawn_file_actions_init(&actions)
@@ -29,7 +31,7 @@ package func spawnGroupLeader(
     for signal in [SIGTERM, SIGINT, SIGPIPE] { sigaddset(&defaulted, signal) }
     posix_spawnattr_setsigmask(&attributes, &none)
     posix_spawnattr_setsigdefault(&attributes, &defaulted)
-    posix_spawnattr_setpgroup(&attributes, 0)
+    posix_spawnattr_setpgroup(&attributes, group)
     let flags = Int32(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF)
     posix_spawnattr_setflags(&attributes, Int16(flags))
     return posix_spawnp(&process, path, &actions, &attributes, arguments, environment)

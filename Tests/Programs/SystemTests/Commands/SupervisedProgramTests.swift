@@ -31,13 +31,17 @@ extension SystemTests {
                     ("missing-in-shell", ["--while", "./no-such-program"], 127),
                     ("killed", ["--", "sh", "-c", "kill -KILL $$"], 137),
                     ("terminated", ["--", "sh", "-c", "kill -TERM $$"], 143),
+                    ("unasked", ["--", "true"], 0), ("meant-to-finish", ["--finishes", "--", "false"], 1),
                     ("with-worker", ["--while", "sleep 600 & exit 5"], 5),
                 ]
                 for (node, program, status) in cases {
                     let beat = try bed.hourlyBeat(node, to: detector, program)
                     #expect(try await beat.exit() == status, "\(node)")
                     let suspicion = try await watch.transition(of: node, to: .suspected)
-                    let cause = [137: "SIGKILL", 143: "SIGTERM", 3: "exit status 3", 4: "exit status 4"][Int(status)]
+                    let cause = [
+                        0: "no one has stopped it", 137: "SIGKILL", 143: "SIGTERM", 3: "exit status 3",
+                        4: "exit status 4",
+                    ][Int(status)]
                     let failure = try #require(suspicion.failure, "\(node)")
                     #expect(cause.map { failure.contains($0) } ?? true, "\(failure)")
                     guard node == "missing" else { continue }
@@ -157,13 +161,27 @@ extension SystemTests {
             }
         }
 
+        /// systemd signals all processes of a unit. Here the program passes its signal on as its last act.
+        @Test(arguments: [0, 1]) func `says goodbye if a stop has reached it first`(status: Int) async throws {
+            try await TestBed.run { bed in
+                let detector = try await bed.detector()
+                let watch = try await bed.watch(detector)
+                let program = "until [ -e end ]; do sleep 0.05; done; (kill -TERM $PPID &); exit \(status)"
+                let beat = try bed.hourlyBeat("n", to: detector, ["--", "sh", "-c", program])
+                try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
+                try bed.write("", to: "end")
+                #expect(try await beat.exit() == Int32(status))
+                try await watch.transition(of: "n", to: .left)
+            }
+        }
+
         @Test func `leaves when it ends, while phi beat waits for the rest of its group`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
                 let program =
                     "(until [ -e done ]; do sleep 0.05; done; echo done) & until [ -e end ]; do sleep 0.05; done"
-                let beat = try bed.hourlyBeat("n", to: detector, ["--while", program])
+                let beat = try bed.hourlyBeat("n", to: detector, ["--finishes", "--while", program])
                 try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
                 try bed.write("", to: "end")
                 try await watch.transition(of: "n", to: .left)
@@ -227,7 +245,7 @@ extension SystemTests {
 
         @Test(arguments: [
             (["--"], "is missing"), (["--", ""], "is missing"), (["--while=a", "--", "b"], "cannot be combined"),
-            (["--stop-timeout=1s"], "needs a program"),
+            (["--stop-timeout=1s"], "needs a program"), (["--finishes"], "needs a program"),
         ])
         func `must be named once`(arguments: [String], sentence: String) async throws {
             try await TestBed.run { bed in

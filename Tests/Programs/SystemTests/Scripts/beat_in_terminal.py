@@ -47,6 +47,12 @@ assert shell.status(CTRL_Z) == 148
 shell.type("fg\nin-2\n", sees="out-2")
 assert shell.status(CTRL_C) == 0
 
+# Ctrl-C is a request, also if the program handles it. The end of its input is none.
+for keys, is_requested in ((CTRL_C, True), ("\x04", False)):
+    shell.type(f"{BEAT} -- sh -c 'trap \"exit 0\" INT; sed s/in/out/'\nin-6\n", sees="out-6")
+    ending = shell.type(keys, sees=f"(?s)(.*){PROMPT}")
+    assert ending[2] == "0" and ("ended by itself" not in ending[1]) == is_requested, ending[0]
+
 # In the background, reading suspends the whole job.
 shell.type(f"set -b; {BEAT} --while 'cd . && sed s/in/out/' &\n", sees="Stopped")
 shell.type("fg\nin-3\n", sees="out-3")

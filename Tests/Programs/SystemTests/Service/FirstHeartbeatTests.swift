@@ -30,7 +30,7 @@ extension SystemTests {
                 for command in ["true", "false"] {
                     let life = try bed.phi(
                         "beat", "--group", "lab", "--node", "n", "--every", "1h", "--to", detector.heartbeats,
-                        "--while", command)
+                        "--finishes", "--while", command)
                     _ = try await life.exit()
                 }
                 let left = try await watch.transition(of: "n", to: .left)

@@ -131,8 +131,7 @@ extension SystemTests {
                 func beat(_ node: String, while command: String) throws -> RunningProgram {
                     try bed.phi(
                         "beat", "--to", detector.heartbeats, "--group", "lab", "--node", node, "--every", "300ms",
-                        "--while",
-                        command)
+                        "--finishes", "--while", command)
                 }
                 let ended = try beat("ended", while: "mkfifo end; read line < end; echo $line")
                 let failed = try beat("failed", while: "mkfifo fail; read line < fail; exit $line")
