@@ -25,16 +25,19 @@ struct Hearing {
     /// The first one that a known loss explains.
     let knownLoss: Trial?
 
-    /// A loss is known if a person is not told, and would be told without the loops and the stops of whole groups.
+    /// A loss is known if a loop or the stop of a whole group causes it, and the story is right without them.
     init(_ story: Story) throws {
         let trials = try StoryWorld(story).play().map { Trial(story: story, complaint: $0) }
-        let untold = trials.first { $0.complaint.kind == .untold }
-        var others = trials.filter { $0.complaint.kind != .untold }
+        // A detector whose runs are all short suspects no node, so its view of members loses none either.
+        let hasShortRuns = story.faults.contains { $0.part == .detector && $0.times > 1 && $0.up < 10 }
+        let knownKinds: [Complaint.Kind] = hasShortRuns ? [.untold, .deadMember] : [.untold]
+        let loss = trials.first { knownKinds.contains($0.complaint.kind) }
+        var others = trials.filter { !knownKinds.contains($0.complaint.kind) }
         var plain = story
         plain.faults.removeAll(where: \.isKnownToGoUntold)
-        if untold != nil { others += try StoryWorld(plain).play().map { Trial(story: plain, complaint: $0) } }
+        if loss != nil { others += try StoryWorld(plain).play().map { Trial(story: plain, complaint: $0) } }
         fault = others.first
-        knownLoss = others.isEmpty ? untold : nil
+        knownLoss = others.isEmpty ? loss : nil
     }
 }
 

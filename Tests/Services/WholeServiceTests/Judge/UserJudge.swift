@@ -89,7 +89,8 @@ struct UserJudge {
     mutating func noteConfirmation(of command: Command) {
         guard case .pause(let part, let seconds, _) = command.kind else { return }
         for node in Cast.indices(of: part) where !records[node].isForgotten {
-            records[node].confirmedPause = command.second..<command.second + seconds
+            // The last second includes the instant at which the pause ends.
+            records[node].confirmedPause = command.second..<command.second + seconds - 1
         }
     }
 
