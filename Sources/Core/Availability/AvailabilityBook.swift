@@ -168,13 +168,15 @@ package struct AvailabilityBook: Sendable {
         endOfEarlierLog = end
         self.end(.stopped, at: time)
         suspicions.closeAll(at: end)
+        // A cluster's log repeats its verdicts with their old times, which must not undo what the earlier log has told.
+        let start = max(time, end)
         for index in nodes.values.indices {
             let since = watchedSince[nodes.keys[index]]
             for level in levels.indices.map(UInt8.init(clamping:)) where since?[Int(level)] ?? .max > time {
                 if nodes.values[index].last(at: level)?.condition == .suspected {
-                    nodes.values[index].droppedAt = nodes.values[index].droppedAt ?? time
+                    nodes.values[index].droppedAt = nodes.values[index].droppedAt ?? start
                 } else {
-                    nodes.values[index].set(.unwatched, level: level, at: time)
+                    nodes.values[index].set(.unwatched, level: level, at: start)
                 }
             }
         }
