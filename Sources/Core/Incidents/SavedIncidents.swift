@@ -74,6 +74,7 @@ struct SavedIncidents {
         writer.write(grace) {
             $0.write($1.began.unixNanoseconds)
             $0.write($1.lastStart.unixNanoseconds)
+            $0.write($1.restarts)
         }
         return writer.bytes
     }
@@ -119,7 +120,8 @@ extension SavedIncidents {
         }
         for _ in 0..<(version > 5 ? try reader.count(ofBytes: 8) : 0) { waiting.append(try reader.node(of: version)) }
         if version > 5, let began = try reader.optionalTimestamp() {
-            grace = StartGrace(began: began, lastStart: Timestamp(unixNanoseconds: try reader.integer()))
+            let lastStart = Timestamp(unixNanoseconds: try reader.integer())
+            grace = StartGrace(began: began, lastStart: lastStart, restarts: try reader.integer())
         }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }

@@ -67,7 +67,7 @@ import Testing
         }
         for kind in [Incident.Kind.node, .group] {
             let wait = try #require(site.pages[kind]) - firstStart
-            #expect((.seconds(10)...Duration.seconds(15)).contains(wait), "\(kind)")
+            #expect((.seconds(10)...Duration.seconds(25)).contains(wait), "\(kind)")
         }
     }
 
@@ -81,6 +81,20 @@ import Testing
         site.pass(site.time(1...8))
         try site.restart(after: site.time(301...900))
         site.pass(site.time(1...8))
+        site.beat(times: 30)
+        #expect(site.pages == [:])
+    }
+
+    @Test(arguments: historySeeds(10, quickly: 2)) func `but a node that is back has time to connect`(seed: UInt64)
+        throws
+    {
+        let site = try Site(seed: seed, minTrusted: 1)
+        site.beat(times: 30)
+        site.pass(site.time(5...9))
+        try site.restart(after: site.time(1...100))
+        site.pass(site.time(1...8))
+        try site.restart(after: site.time(10...200))
+        site.pass(site.time(0...4))
         site.beat(times: 30)
         #expect(site.pages == [:])
     }
