@@ -12,6 +12,8 @@ struct SupervisorRun {
 
     /// The signals with which a stop was requested.
     private var stopSignals: Set<Int32> = []
+    /// When a stop was requested. A Ctrl-C that reaches only the program counts too, although it begins no stop timeout.
+    private var requestTime: ContinuousClock.Instant?
     /// When the stop timeout began.
     private var stopStart: ContinuousClock.Instant?
     private var killTime: ContinuousClock.Instant?
@@ -75,7 +77,7 @@ struct SupervisorRun {
 
     private func isClean(_ status: ExitStatus) -> Bool {
         if status == .killed(signal: SIGKILL), killTime != nil { return true }
-        return Self.isPartOfStop(status, after: stopStart.map { .now - $0 } ?? .zero)
+        return Self.isPartOfStop(status, after: requestTime.map { .now - $0 } ?? .zero)
     }
 
     /// Whether a process that ends this long after a stop was requested has not failed. Many programs exit with an error at SIGTERM.
@@ -110,6 +112,7 @@ struct SupervisorRun {
     private mutating func dismissWitness() {
         guard witness.take()?.dismiss() == true else { return }
         stopSignals.insert(SIGINT)
+        requestTime = stopStart ?? .now
     }
 
     /// Finds the request behind a stop signal that reached the program directly. Without one, no one has asked for its end.
@@ -148,6 +151,7 @@ struct SupervisorRun {
         case SIGTERM, SIGINT:
             stopSignals.insert(number)
             stopStart = stopStart ?? .now
+            requestTime = stopStart
             group.stop(with: number)
             if number == SIGINT, hasProgramEnded { group.signal(SIGTERM) }
         case SIGTSTP, SIGCONT, SIGWINCH:  // as from a terminal
