@@ -41,6 +41,12 @@ package struct NodeHeartbeats: ~Copyable {
     /// Whether a detector may be about to subscribe for the first time.
     var awaitsSubscribers: Bool { sender.awaitsSubscribers }
 
+    /// Whether a detector wants the heartbeats of this node.
+    package func hasSubscribers(for number: Int) -> Bool {
+        guard let key = nodes[number]?.announcement.key else { return false }
+        return sender.hasSubscribers(for: key)
+    }
+
     /// Call `advance` after each wait of the loop, and wait no longer than until `wakeUp`.
     package borrowing func add(to loop: inout EventLoop) { sender.add(to: &loop) }
     package var wakeUp: Instant? { unrepeated.isEmpty ? sender.repetitions.due : nextBatch }

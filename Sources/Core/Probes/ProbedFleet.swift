@@ -221,14 +221,14 @@ package struct ProbedFleet: Sendable {
     private var hasSpareFiles: Bool { numbers.count + overlappingProbes < maxTargets }
 
     /// Begins the next probe that is due.
-    /// - Parameter isHeard: Whether any detector listens.
+    /// - Parameter isHeard: Whether a detector listens to the node with this number.
     /// - Returns: False if none is due.
-    package mutating func beginNext(at now: Int64, isHeard: Bool = true) -> Bool {
+    package mutating func beginNext(at now: Int64, isHeard: (Int) -> Bool = { _ in true }) -> Bool {
         guard let number = starts.popDue(at: now) else { return false }
         if nodes[number]?.hasLeft == true { retire(number, at: now) }
         let hasSpareFiles = hasSpareFiles
         nodes[number]?.takeTurn(at: now, hasSpareFiles: hasSpareFiles, into: &actions)
-        if !isHeard { nodes[number]?.noteLostGoodbyes() }
+        if nodes[number]?.hasLeft == true, !isHeard(number) { nodes[number]?.noteLostGoodbyes() }
         if let next = nodes[number]?.nextSlot { starts.schedule(number, at: next) }
         beginOverdue(number, at: now)
         return true

@@ -80,7 +80,11 @@ struct ProberRun: ~Copyable {
             fleet.expire(at: Self.now)
             try performActions()
             for _ in 0..<Self.startsPerTurn {
-                guard fleet.beginNext(at: Self.now, isHeard: nodes.hasSubscribers) else { break }
+                let hasBegun = fleet.beginNext(at: Self.now) { number in
+                    guard let node = senders[number] else { return false }
+                    return nodes.hasSubscribers(for: node)
+                }
+                guard hasBegun else { break }
                 try performActions()
             }
             progress.note(until: MonotonicClock.now)

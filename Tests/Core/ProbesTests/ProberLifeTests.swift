@@ -141,7 +141,7 @@ struct `A prober with its detector` {
         var heard = 0
         for step in 0..<12 {
             let isHeard = step >= latePeriods
-            while fleet.beginNext(at: Int64(step) * period, isHeard: isHeard) {}
+            while fleet.beginNext(at: Int64(step) * period, isHeard: { _ in isHeard }) {}
             for case .send(_, .leaving, _, _) in fleet.dequeueActions() where isHeard { heard += 1 }
         }
         #expect(heard == 3)
