@@ -66,6 +66,8 @@ extension RecordingError {
     /// Combines a failed operation with the message for `errno`.
     static func current(_ what: String, _ path: String) -> RecordingError {
         let code = errno
-        return RecordingError(path: path, reason: "\(what): \(String(cString: strerror(code)))")
+        var error = RecordingError(path: path, reason: "\(what): \(String(cString: strerror(code)))")
+        error.isDiskFull = code == ENOSPC || code == EDQUOT
+        return error
     }
 }

@@ -141,6 +141,7 @@ package struct KnownName: Hashable, Sendable, BinaryCodable {
 package struct RecordingError: Error, Hashable, Sendable, CustomStringConvertible {
     package var path: String
     package var reason: String
+    package var isDiskFull = false
 
     package init(path: String, reason: String) { (self.path, self.reason) = (path, reason) }
     package var description: String { "\(path.escapingControls): \(reason)" }

@@ -88,7 +88,3 @@ package struct RecordingWriter: ~Copyable {
         guard descriptor < 0 || fsync(descriptor) == 0 else { throw .current("cannot flush the file to disk", path) }
     }
 }
-
-extension RecordingError {
-    package var isDiskFull: Bool { [ENOSPC, EDQUOT].contains { reason.contains(String(cString: strerror($0))) } }
-}
