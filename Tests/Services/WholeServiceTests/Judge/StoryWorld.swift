@@ -39,7 +39,7 @@ final class StoryWorld {
     private var senders: [Part: Sender] = [:]
     private var detectorTrouble: Fault.Kind?
     private var receiverTrouble: Fault.Kind?
-    private var unsentPings: [Int: (ping: Ping, until: Int)] = [:]
+    private var unsentPings: [Int: (ping: Ping?, until: Int)] = [:]
     private let acknowledged = Acknowledgements()
     private var openCommands: [(command: Command, inbox: Inbox)] = []
     private var membership = Membership(of: NodeSelection(), level: nil)
@@ -175,10 +175,10 @@ final class StoryWorld {
             judge.noteReport(of: index, isDelivered: isDelivered)
             return unsentPings[index] = nil
         }
-        guard detectorTrouble == nil || detectorTrouble == .hang else { return }
-        // The request waits in the system's queue until the detector runs again.
-        if detectorTrouble == .hang { unsentPings[index] = nil }
-        service.send(unsent.ping) { [acknowledged] _ in acknowledged.jobs.withLock { _ = $0.insert(index) } }
+        // The request waits in the system's queue until the detector runs again. If it crashes instead, the report is lost.
+        if detectorTrouble == .hang { unsentPings[index] = (nil, second + Self.pingPatience) }
+        guard let ping = unsent.ping, detectorTrouble == nil || detectorTrouble == .hang else { return }
+        service.send(ping) { [acknowledged] _ in acknowledged.jobs.withLock { _ = $0.insert(index) } }
     }
 
     private func queue(_ report: Ping.Report, of index: Int) {
