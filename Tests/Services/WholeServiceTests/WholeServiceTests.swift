@@ -26,6 +26,13 @@ import Testing
         #expect(try StoryWorld(Story(faults: [loop, hang])).play() == [])
     }
 
+    @Test(.tags(.slow)) func `tells of a run that has failed while the detector hung, and of its end`() throws {
+        let hang = Fault(part: .detector, kind: .hang, start: 703, down: 468)
+        let world = try StoryWorld(Story(faults: [hang, Fault(part: .node(26), kind: .crash, start: 800, down: 32)]))
+        #expect(try world.play(until: 1200) == [])
+        #expect(world.summaries.count { $0.hasPrefix("jobs/n1 ") } == 2, "\(world.summaries)")
+    }
+
     /// Phi excuses each short or polite absence, and forgets that it has.
     @Test(
         .tags(.slow),

@@ -47,6 +47,8 @@ struct UserJudge {
         var confirmedPause = 0..<0
         /// An operator has forgotten it, and it has not been back since.
         var isForgotten = false
+        /// Its stop was excused, and no one can have heard it since.
+        var isScaledDown = false
     }
 
     private static let window = 600
@@ -130,7 +132,10 @@ struct UserJudge {
             let isAway = isJob ? records[node].hasLastRunFailed : truth.own[node] ?? truth.ofCarriers[node] != nil
             // A job whose reports get lost again and again is not watched.
             let isUnheard = truth.detector == .cut || records[node].lostReportsInRow > 1
-            if isAway || truth.own[node] != nil || isUnheard { records[node].lastTrouble = second }
+            // A failed run is worth a page, also if a detector that hangs reads its report late.
+            let isUnread = isJob && truth.detector == .hang && records[node].lastTrouble == second - 1
+            if isAway || truth.own[node] != nil || isUnheard || isUnread { records[node].lastTrouble = second }
+            if !isAway { records[node].isScaledDown = false }
             if !isAway, truth.detector == nil { records[node].isForgotten = false }
             let isExcused = isExcused(node, truth, at: second)
             if isAway, !isExcused, truth.detector == nil, truth.isReceiverUp { judge(absenceOf: node, at: second) }
@@ -159,9 +164,11 @@ struct UserJudge {
             records[node].lastStop = second
         }
         if second < records[node].pausedUntil || records[node].isForgotten || truth.own[node] == .finish { return true }
-        guard isStopped, records[node].stopsInRow <= Self.excusedStops else { return false }
+        guard isStopped else { return records[node].isScaledDown && truth.ofCarriers[node] != nil }
         // A group that is stopped as a whole has not been scaled down.
-        return Cast.indices(of: .group(Cast.nodes[node].group)).contains { truth.own[$0] != .stop }
+        let hasOthers = Cast.indices(of: .group(Cast.nodes[node].group)).contains { truth.own[$0] != .stop }
+        records[node].isScaledDown = hasOthers && records[node].stopsInRow <= Self.excusedStops
+        return records[node].isScaledDown
     }
 
     private mutating func judge(absenceOf node: Int, at second: Int) {
