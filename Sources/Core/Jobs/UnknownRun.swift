@@ -53,6 +53,8 @@ extension Job {
             return end < earliest || ends(after: listeningAgain, due: due)
                 || start > due.addingSaturated(timeToFirstPing ?? .max)
         }
+        // A ping in this time would not have counted for that run. The job keeps its excuse for a later downtime.
+        if let dueTimes, end < dueTimes.earliestEnd(ofRunDueAt: due) { return true }
         // An interval counts from the last run, so a run can be as early as others were late.
         let usual = lateness.usual ?? 0...0
         let lead = max(usual.upperBound, Int64(0).subtractingSaturated(usual.lowerBound), second)

@@ -33,6 +33,11 @@ import Testing
         #expect(world.summaries.count { $0.hasPrefix("jobs/n1 ") } == 2, "\(world.summaries)")
     }
 
+    @Test(.tags(.slow)) func `keeps a job's excuse for the downtime that loses its ping`() throws {
+        let loop = Fault(part: .detector, kind: .crash, start: 288, down: 35, up: 10, times: 19)
+        #expect(try StoryWorld(Story(seed: 350_960_508, faults: [loop])).play(until: 1200) == [])
+    }
+
     /// Phi excuses each short or polite absence, and forgets that it has.
     @Test(
         .tags(.slow),
