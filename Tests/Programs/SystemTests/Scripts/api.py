@@ -47,7 +47,7 @@ def arrivals(run):
     detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d")  # without a later level, no length makes the silence an outage
     node = detector.beat("g/a", "--every=50ms")
     until("heartbeats", lambda: detector.get("status")["heartbeats"]["fresh"] > 20)
-    until("arrivals", lambda: detector.get("node", node="g/a")["arrivals"])
+    last = until("arrivals", lambda: detector.get("node", node="g/a")["arrivals"])[-1]["at"]
     node.send_signal(signal.SIGSTOP)
     until("a suspicion", lambda: detector.get("overview")["states"]["suspected"])
     answer = detector.get("node", node="g/a")
@@ -55,7 +55,7 @@ def arrivals(run):
     assert times == sorted(times) and len(times) <= sum(part["observed"] for part in answer["histogram"]) <= answer["node"]["sequence"]
     node.send_signal(signal.SIGCONT)
     until("a false suspicion", lambda: detector.get("overview")["mistakes"]["count"])
-    until("its arrival", lambda: any(each["mistake"] and each["at"] > times[-1] for each in detector.get("node", node="g/a")["arrivals"]))
+    until("its arrival", lambda: any(each["mistake"] and each["at"] > last for each in detector.get("node", node="g/a")["arrivals"]))
     status, answer = detector.post("what-if", policy="phi=-7")
     assert status == 400 and "-7" in answer["error"]["message"]
     with ThreadPoolExecutor(10) as pool:
