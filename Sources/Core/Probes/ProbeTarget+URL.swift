@@ -53,7 +53,7 @@ extension ProbeTarget {
             case .http(let check): check.url(at: (check.host ?? host).hidingPassword, path: check.shownPath)
             case .tcp: "tcp://\(place)"
             case .grpc(let check): "grpc://\(place)\(check.service.isEmpty ? "" : "/")\(check.service)"
-            case .exec(let arguments): "exec \(Self.program(in: arguments).hidingPassword)"
+            case .exec(let arguments): "exec \(Self.program(in: arguments).hidingPasswordOfProgram)"
             }
         return text.escapingControls
     }
@@ -123,6 +123,16 @@ extension String {
 
     /// A URL, however malformed, with `***` for all that may be a user and password, for long segments of its path, and for its query.
     package var hidingPassword: String {
+        let text = hidingLogin
+        let place = text.firstRange(of: "://")?.upperBound ?? text.startIndex
+        let path = text[place...].drop { $0 != "/" && $0 != "?" }.prefix { $0 != "?" }
+        return "\(text[..<path.startIndex])\(path.hidingLongSegments)\(text[path.endIndex...])"
+    }
+
+    /// The path of a program is no secret, unless a URL stands in its place.
+    fileprivate var hidingPasswordOfProgram: String { contains("://") ? hidingPassword : hidingLogin }
+
+    private var hidingLogin: String {
         let scheme = prefix { $0.isASCII && $0.isLetter }
         let start = self[scheme.endIndex...].hasPrefix("://") ? scheme + "://" : ""
         var rest = dropFirst(start.count)
@@ -131,9 +141,7 @@ extension String {
             rest = rest[..<at].contains("?") ? "***" : "***" + rest[at...]
         }
         if let query = rest.firstIndex(of: "?") { rest = rest[...query] + "***" }
-        let path = rest.drop { $0 != "/" && $0 != "?" }.prefix { $0 != "?" }
-        guard !start.isEmpty else { return String(rest) }
-        return "\(start)\(rest[..<path.startIndex])\(path.hidingLongSegments)\(rest[path.endIndex...])"
+        return "\(start)\(rest)"
     }
 }
 

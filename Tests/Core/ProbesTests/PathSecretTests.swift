@@ -26,7 +26,8 @@ struct `A token in the path of a URL` {
         var history = NameHistory()
         plan = history.name(plan)
         let target = plan.targets[1]
-        let refusal = #expect(throws: InvalidTarget.self) { try ProbeTarget(url: "ftp://h\(path)", group: "g") }
+        let mistyped = (["ftp://h", "h", "https:/h"].randomElement(using: &random) ?? "") + path
+        let refusal = #expect(throws: InvalidTarget.self) { try ProbeTarget(url: mistyped, group: "g") }
         let descriptions = [target.description(of: target.probe.check), target.location ?? "", refusal?.url ?? ""]
         let texts = descriptions + [target.identity.name] + plan.sentencesAboutNames
         for segment in segments {
