@@ -32,6 +32,17 @@ extension AccessControl {
         problems.noteAdmission(of: node, holder: holder.fingerprint)
     }
 
+    /// Whether a ping over ZeroMQ needs the key that it lacks. Such a refusal is listed as a problem.
+    /// - Parameter node: Nil if its name is unknown.
+    package func refusesPingWithoutKey(of node: NodeIdentity?, from descriptor: Int32?) -> Bool {
+        guard case .stranger(let user)? = strangers?.holder(of: descriptor), checksLocalUsers else { return false }
+        guard let node else { return true }
+        let remedy = settings.listen == nil ? "see 'phi keygen --help'" : "make one with 'phi invite \(node.group)'"
+        localUsers.noteRefusal(
+            of: .report(node), because: localUsers.demand("key", of: user, remedy: remedy), at: MonotonicClock.now)
+        return true
+    }
+
     /// The node was heard at an endpoint that needs no key, so its former key no longer matters.
     package func noteAdmissionWithoutKey(of node: NodeIdentity) {
         senders.book.withLock { if $0[node] != nil { $0.forget(node) } }

@@ -19,13 +19,17 @@ package final class ListenerGate: Sendable {
     private static let gates = Mutex<[SocketName: Entry]>([:])
 
     private let rule: Rule?
+    private let strangers: StrangerDescriptors?
     /// The inode of each connection that the rule has admitted, by its descriptor. It may have been closed since.
     private let admitted = Mutex<[Int32: ino_t]>([:])
 
-    /// - Parameter rule: Nil admits every peer.
-    package init(admitting rule: Rule? = nil) {
+    /// - Parameters:
+    ///   - rule: Nil admits every peer.
+    ///   - strangers: Learns of each connection.
+    package init(telling strangers: StrangerDescriptors? = nil, admitting rule: Rule? = nil) {
         self.rule = rule
-        phi_judge_connections { ListenerGate.judge($1, at: $0) }
+        self.strangers = strangers
+        phi_judge_connections { ListenerGate.judge(&$1.pointee, at: $0) }
     }
 
     /// Binds as `Socket.serve` does. The endpoint stays guarded if it is bound again. One with keys needs no gate.
@@ -60,10 +64,11 @@ package final class ListenerGate: Sendable {
         }
     }
 
-    private static func judge(_ connection: Int32, at listener: Int32) -> phi_admission {
+    private static func judge(_ connection: inout Int32, at listener: Int32) -> phi_admission {
         guard let name = SocketName(of: listener), let gate = gates.withLock({ $0[name]?.gate }) else {
             return PHI_CONNECTION_UNGUARDED
         }
+        gate.strangers?.place(&connection)
         if gate.admits(connection) { return PHI_CONNECTION_ADMITTED }
         _ = send(connection, demandForKey, demandForKey.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
         return PHI_CONNECTION_REFUSED

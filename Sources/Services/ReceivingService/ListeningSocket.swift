@@ -23,12 +23,14 @@ package struct ListeningSocket: ~Copyable {
 
     /// - Parameters:
     ///   - rule: For the endpoints without keys. Nil admits every peer.
+    ///   - strangers: Learns of each connection at those endpoints.
     ///   - open: Makes the socket with its options. Called again for each reset.
     package init(
-        admitting rule: ListenerGate.Rule? = nil, opening open: @escaping @Sendable () throws(ZeroMQError) -> Socket
+        admitting rule: ListenerGate.Rule? = nil, telling strangers: StrangerDescriptors? = nil,
+        opening open: @escaping @Sendable () throws(ZeroMQError) -> Socket
     ) throws(ZeroMQError) {
         socket = try open()
-        gate = ListenerGate(admitting: rule)
+        gate = ListenerGate(telling: strangers, admitting: rule)
         self.open = open
     }
 

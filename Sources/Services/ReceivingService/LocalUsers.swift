@@ -17,17 +17,26 @@ package final class LocalUsers: Sendable {
         fileprivate var node: NodeIdentity? { if case .report(let node) = self { node } else { nil } }
     }
 
-    package let owners = SocketOwners()
-    private let user = geteuid()
+    package let owners: SocketOwners
+    let strangers: StrangerDescriptors
     private let group = getegid()
     private let refusals = Mutex<[Errand: (text: String, end: Instant)]>([:])
 
-    package init() {}
+    package init() {
+        let owners = SocketOwners()
+        self.owners = owners
+        strangers = StrangerDescriptors { connection in
+            let user = owners.owner(ofPeerOf: connection)
+            return Self.trusts(user) ? .trusted : .stranger(user)
+        }
+    }
 
     /// - Parameter peer: Nil if the kernel does not say who it is.
-    package func trusts(_ peer: LocalUser?) -> Bool {
+    package func trusts(_ peer: LocalUser?) -> Bool { Self.trusts(peer) }
+
+    private static func trusts(_ peer: LocalUser?) -> Bool {
         guard let peer else { return false }
-        return peer.id == 0 || peer.id == user || peer.isMember(of: group)
+        return peer.id == 0 || peer.id == geteuid() || peer.isMember(of: getegid())
     }
 
     /// Says that a peer needs a key or a token, and how to give it one.

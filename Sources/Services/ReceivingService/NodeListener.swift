@@ -14,10 +14,11 @@ package struct NodeListener: ~Copyable {
     ///   - events: What to report of connections. With keys, `handshakeFailedProtocol` is reported, too.
     ///   - subscribe: Subscribes to heartbeats. Called again for each reset.
     package init(
-        _ kind: Socket.Kind, at endpoints: [Endpoint], reporting events: Monitor.Events, in context: Context,
+        _ kind: Socket.Kind, at endpoints: [Endpoint], reporting events: Monitor.Events,
+        telling strangers: StrangerDescriptors? = nil, in context: Context,
         subscribe: @escaping @Sendable (borrowing Socket) throws(ZeroMQError) -> Void
     ) throws(ZeroMQError) {
-        var listening = try ListeningSocket { () throws(ZeroMQError) in
+        var listening = try ListeningSocket(telling: strangers) { () throws(ZeroMQError) in
             let socket = try Socket.heartbeatReceiver(kind, in: context)
             try subscribe(socket)
             return socket

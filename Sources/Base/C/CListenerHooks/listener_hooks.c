@@ -12,7 +12,7 @@
 
 enum { MAX_DESCRIPTORS = 1 << 22, FIRST_BYTE_OF_GREETING = 0xFF };
 
-static phi_admission (*_Atomic present_judge)(int, int);
+static phi_admission (*_Atomic present_judge)(int, int *);
 
 // By descriptor, the inode of an admitted connection from which nothing was read yet, or else 0. A connection may be closed before its
 // first byte, and the inode tells it from the next owner of its descriptor. Only the pages that are used take memory.
@@ -23,13 +23,13 @@ static uint32_t inode(int descriptor) {
     return fstat(descriptor, &status) == 0 ? (uint32_t)status.st_ino : 0;
 }
 
-void phi_judge_connections(phi_admission (*judge)(int, int)) { present_judge = judge; }
+void phi_judge_connections(phi_admission (*judge)(int, int *)) { present_judge = judge; }
 
 __attribute__((visibility("default"))) int accept4(int listener, __SOCKADDR_ARG address, socklen_t *size, int flags) {
     int connection = (int)syscall(SYS_accept4, listener, address.__sockaddr__, size, flags);
-    phi_admission (*judge)(int, int) = present_judge;
+    phi_admission (*judge)(int, int *) = present_judge;
     if (connection < 0 || !judge) return connection;
-    phi_admission admission = judge(listener, connection);
+    phi_admission admission = judge(listener, &connection);
     if (admission == PHI_CONNECTION_UNGUARDED) return connection;
     if (admission == PHI_CONNECTION_ADMITTED && connection < MAX_DESCRIPTORS) {
         unread[connection] = inode(connection);

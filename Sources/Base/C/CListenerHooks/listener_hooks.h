@@ -13,5 +13,5 @@ typedef enum {
     PHI_CONNECTION_REFUSED,
 } phi_admission;
 
-// The judge is called on the thread that accepts, for each connection of the process.
-void phi_judge_connections(phi_admission (*_Nonnull judge)(int listener, int connection));
+// The judge is called on the thread that accepts, for each connection of the process. It may move the connection to another descriptor.
+void phi_judge_connections(phi_admission (*_Nonnull judge)(int listener, int *_Nonnull connection));

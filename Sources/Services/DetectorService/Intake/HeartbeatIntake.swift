@@ -145,6 +145,9 @@ struct HeartbeatIntake: ~Copyable {
             if hasKeys, !isAuthorized(message, for: heartbeat.key, announced: announcement?.identity, in: &fleet) {
                 return connections.noteFrame(message, from: index)
             }
+            if heartbeat.isPing, isRefusedPing(message, from: index, of: fleet.detector.identity(of: heartbeat.key)) {
+                return
+            }
             if heartbeat.isPing, passesToCluster(namelessPing: heartbeat, for: &fleet) { return }
             present.append(heartbeat)
             if newNodes.isChecking { sources.append(source(of: message, at: index)) }
@@ -189,12 +192,21 @@ struct HeartbeatIntake: ~Copyable {
             return try NodeAnnouncement(decoding: tail, key: heartbeat.key)
         }
         if hasKeys, !isAuthorized(message, for: node.key, announced: node.identity, in: &fleet) { return }
+        if isRefusedPing(message, from: index, of: node.identity) { return }
         noteIfWithoutKey(node.identity, message)
         let reason =
             present.lastReason(of: node.identity)
             ?? fleet.failures.text(beforeReportOf: node.identity, at: surroundings.now)
         let output = pings.takeOutput(of: node.key)
         append(Ping(heartbeat, of: node, reason: reason, output: output), in: message, from: index)
+    }
+
+    /// Other users of this machine may send heartbeats without a key, but no pings.
+    @inline(never) private func isRefusedPing(
+        _ message: borrowing some IncomingFrame & ~Copyable, from index: Int, of node: NodeIdentity?
+    ) -> Bool {
+        guard index == 0, message.peer == nil else { return false }
+        return surroundings.access.refusesPingWithoutKey(of: node, from: message.sourceFileDescriptor)
     }
 
     /// A job closes its own connection after each ping, so that closing is no evidence.
@@ -226,6 +238,7 @@ struct HeartbeatIntake: ~Copyable {
         if hasKeys, !isAuthorized(message, for: frame.node.key, announced: frame.node.identity, in: &fleet) {
             return true
         }
+        if frame.kind != .reason, isRefusedPing(message, from: index, of: frame.node.identity) { return true }
         switch frame.kind {
         case .jobOptions: pings.note(optionsIn: frame)
         case .start: append(Ping(.started, of: frame.node, interval: frame.interval), in: message, from: index)

@@ -42,7 +42,7 @@ struct DetectorLoop: ~Copyable {
         let sockets = try HeartbeatSockets(
             bind: access.secured(configuration.heartbeats + access.listening(.heartbeats), as: .heartbeats),
             connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
-            shard: configuration.ownShard, in: context)
+            shard: configuration.ownShard, strangers: access.strangers, in: context)
         var start = Detection.Start(seed: .random(in: .min ... .max))
         start.agent = source?.agent.map { ($0.node, $0.restored) }
         if let cluster { start.shownFleet = { cluster.fleet } }

@@ -17,10 +17,13 @@ struct HeartbeatSockets: ~Copyable {
     private var assigned: Set<UInt8> = []
 
     /// - Parameter shard: The nodes whose heartbeats are received; nil if a cluster assigns them.
-    init(bind: [Endpoint], connect: [Endpoint], shard: Shard? = .whole, in context: Context) throws(ZeroMQError) {
+    init(
+        bind: [Endpoint], connect: [Endpoint], shard: Shard? = .whole, strangers: StrangerDescriptors? = nil,
+        in context: Context
+    ) throws(ZeroMQError) {
         let prefixes = shard.map(Self.prefixes) ?? []
         let listening = try NodeListener(
-            .subscribe, at: bind, reporting: [.accepted, .acceptFailed, .disconnected], in: context
+            .subscribe, at: bind, reporting: [.accepted, .acceptFailed, .disconnected], telling: strangers, in: context
         ) { (socket) throws(ZeroMQError) in
             for prefix in prefixes { try socket.subscribe(to: prefix) }
         }

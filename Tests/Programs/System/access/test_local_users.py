@@ -200,6 +200,29 @@ def test_a_refusal_is_a_problem_until_its_remedy_is_applied(own_network, run):
     assert detector.attempt(OTHER, *forget).returncode == 0
 
 
+def test_a_ping_over_zeromq_needs_a_trusted_user(own_network, run):
+    detector = SharedMachine(run)
+
+    def ping(user, name):
+        done = detector.attempt(user, "beat", "--once", f"--node=jobs/{name}", f"--to={detector.endpoints['heartbeats']}", "--", "true")
+        assert done.returncode == 0, done.stderr
+
+    def jobs():
+        return {node["node"] for node in json.loads(detector.phi("status", "--all", "--json"))["nodes"]}
+
+    ping(OTHER, "before")
+    until("the ping before the keys", lambda: jobs() == {"before"})
+    detector.invite("web")
+    # Each connection would get the descriptor of the one before.
+    users = random.Random(1).choices(TRUSTED + UNTRUSTED, k=12) + [OTHER, 0]
+    for number, user in enumerate(users):
+        ping(user, f"n{number}")
+    until("the last ping", lambda: f"n{len(users) - 1}" in jobs())
+    assert jobs() == {"before"} | {f"n{number}" for number, user in enumerate(users) if user in TRUSTED}
+    assert len(detector.refusals()) == sum(user in UNTRUSTED for user in users)
+    assert any("user other needs a key: make one with 'phi invite jobs'" in text for text in detector.refusals())
+
+
 def test_a_closed_socket_does_not_pass_for_one_of_root(own_network, run):
     detector = SharedMachine(run)
     detector.invite("web")
