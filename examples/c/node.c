@@ -20,7 +20,10 @@
 #include "keys.h"
 
 /* Flags of a heartbeat. */
-enum { LEAVING = 1, LONG_FORM = 2 };
+enum { LEAVING = 1, LONG_FORM = 2, REASON = 8 };
+
+/* Says that the goodbye which follows is a stop, and no finished work. */
+static const char STOP[] = "{\"reason\":\"it was stopped\",\"stopped\":\"true\"}";
 
 /* Nanoseconds of the monotonic clock. */
 static int64_t now(void) {
@@ -43,7 +46,7 @@ static uint8_t *put_name(uint8_t *end, const char *name) {
 
 /* Sends one frame as in docs/reference/protocol.md. The long form has the node's name every time. */
 static void send_heartbeat(void *socket, const char *group, const char *name, float interval, uint32_t incarnation,
-                           uint32_t sequence, int64_t sent, int flags) {
+                           uint32_t sequence, int64_t sent, int flags, const char *labels) {
     char path[130];
     uint8_t frame[256], hash[crypto_hash_sha256_BYTES];
     uint32_t interval_bits;
@@ -61,7 +64,8 @@ static void send_heartbeat(void *socket, const char *group, const char *name, fl
     end = put(end, (uint64_t)sent, 8);
     end = put_name(end, group);
     end = put_name(end, name);
-    end = put(end, 0, 2);  /* no labels */
+    end = put(end, strlen(labels), 2);
+    end = (uint8_t *)memcpy(end, labels, strlen(labels)) + strlen(labels);
     zmq_send(socket, frame, (size_t)(end - frame), 0);
 }
 
@@ -74,14 +78,15 @@ static bool has_new_subscriber(void *socket) {
     return found;
 }
 
-/* Sleeps until a time of the monotonic clock. Returns whether one of the signals arrived. */
-static bool is_stopped_before(int64_t time, const sigset_t *signals) {
+/* Sleeps until a time of the monotonic clock. Returns the signal that has arrived, or 0. */
+static int signal_before(int64_t time, const sigset_t *signals) {
     for (;;) {
         int64_t left = time - now();
         if (left < 0) left = 0;
         struct timespec timeout = {.tv_sec = left / 1000000000, .tv_nsec = left % 1000000000};
-        if (sigtimedwait(signals, NULL, &timeout) > 0) return true;
-        if (left == 0) return false;
+        int number = sigtimedwait(signals, NULL, &timeout);
+        if (number > 0) return number;
+        if (left == 0) return 0;
     }
 }
 
@@ -145,6 +150,7 @@ int main(int count, char **arguments) {
     uint32_t incarnation = (uint32_t)time(NULL);
     float seconds = (float)milliseconds / 1000;
     int64_t interval = milliseconds * 1000000, start = now(), next = 0, sequence = -1, sent = 0, wake_up;
+    int last_signal;
     do {
         pace_new_connections(monitor, milliseconds);
         bool is_new = has_new_subscriber(socket), is_due = now() >= start + next * interval;
@@ -155,11 +161,13 @@ int main(int count, char **arguments) {
             next = sequence + 1;
         }
         /* A new subscriber has missed the last heartbeat. Other detectors recognise the copy. */
-        if (is_due || is_new) send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)sequence, sent, 0);
+        if (is_due || is_new) send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)sequence, sent, 0, "");
         wake_up = now() + 100000000;
         if (wake_up > start + next * interval) wake_up = start + next * interval;
-    } while (!is_stopped_before(wake_up, &signals));
-    send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)next, now(), LEAVING);
+        last_signal = signal_before(wake_up, &signals);
+    } while (last_signal == 0);
+    if (last_signal == SIGTERM) send_heartbeat(socket, group, name, 0, 0, 0, 0, REASON, STOP);
+    send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)next, now(), LEAVING, "");
     zmq_socket_monitor(socket, NULL, 0);  /* first, or libzmq may wait for ever to report an event */
     zmq_close(monitor);
     zmq_close(socket);

@@ -71,7 +71,8 @@ func sendHeartbeats(ctx context.Context, url string) {
 		case <-ticker.C:
 		case <-ctx.Done():
 			pending.Wait() // a heartbeat that arrived after the goodbye would undo it
-			report(call(url, "/leave"))
+			// A program that has finished its work calls /leave instead.
+			report(call(url, "/stop"))
 			return
 		}
 	}

@@ -40,7 +40,7 @@ public class Heartbeats {
     public synchronized void leave() {
         timer.shutdown();
         pending.join(); // a heartbeat that arrived after the goodbye would undo it
-        call("/leave").join();
+        call("/stop").join(); // a program that has finished its work calls /leave
     }
 
     /** A slow call does not delay the next one. */

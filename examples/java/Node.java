@@ -21,7 +21,9 @@ import org.zeromq.ZMQ;
  */
 public class Node {
     /** Flags of a heartbeat. */
-    private static final int LEAVING = 1, LONG_FORM = 2;
+    private static final int LEAVING = 1, LONG_FORM = 2, REASON = 8;
+    /** Says that the goodbye which follows is a stop. A program that has finished its work leaves that out. */
+    private static final String STOP = "{\"reason\":\"it was stopped\",\"stopped\":\"true\"}";
 
     private final String group, name;
     private final long interval; // ns
@@ -90,7 +92,7 @@ public class Node {
             if (now - start >= next * interval) {
                 // Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
                 long sequence = (now - start) / interval;
-                frame = heartbeat((int) sequence, now, 0);
+                frame = heartbeat((int) sequence, now, 0, "");
                 socket.send(frame, 0);
                 next = sequence + 1;
             } else if (isNew) {
@@ -98,7 +100,8 @@ public class Node {
             }
             left = start + next * interval - System.nanoTime();
         } while (!stopping.await(Math.min(left, TimeUnit.MILLISECONDS.toNanos(100)), TimeUnit.NANOSECONDS));
-        socket.send(heartbeat((int) next, System.nanoTime(), LEAVING), 0);
+        socket.send(heartbeat(0, 0, REASON, STOP), 0);
+        socket.send(heartbeat((int) next, System.nanoTime(), LEAVING, ""), 0);
         socket.close();
         context.term();
     }
@@ -114,7 +117,7 @@ public class Node {
     }
 
     /** One frame as in docs/reference/protocol.md. The long form has the node's name every time. */
-    private byte[] heartbeat(int sequence, long sent, int flags) throws NoSuchAlgorithmException {
+    private byte[] heartbeat(int sequence, long sent, int flags, String labels) throws NoSuchAlgorithmException {
         byte[] path = (group + "/" + name).getBytes(StandardCharsets.UTF_8);
         ByteBuffer frame = ByteBuffer.allocate(1024).order(ByteOrder.LITTLE_ENDIAN);
         frame.put((byte) 'P').put((byte) 'H');
@@ -125,7 +128,8 @@ public class Node {
             byte[] text = part.getBytes(StandardCharsets.UTF_8);
             frame.put((byte) text.length).put(text);
         }
-        frame.putShort((short) 0); // no labels
+        byte[] json = labels.getBytes(StandardCharsets.UTF_8);
+        frame.putShort((short) json.length).put(json);
         byte[] bytes = new byte[frame.flip().remaining()];
         frame.get(bytes);
         return bytes;

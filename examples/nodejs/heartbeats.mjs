@@ -20,7 +20,7 @@ function aborted(signal) {
 /**
  * Starts heartbeats in the background. They stop if the event loop is blocked, so Phi also finds a program that hangs.
  * @param {string} url
- * @returns {() => Promise<void>} A function that stops the heartbeats, and says goodbye.
+ * @returns {(isStop: boolean) => Promise<void>} A function that ends the heartbeats, and says goodbye. A stop is no finished work.
  */
 function startHeartbeats(url) {
     let lastProblem = "";
@@ -53,10 +53,10 @@ function startHeartbeats(url) {
         pending = Promise.all([pending, call("")]).then(() => {});
     }, 1000);
 
-    return async () => {
+    return async isStop => {
         clearInterval(timer);
         await pending; // a heartbeat that arrived after the goodbye would undo it
-        await call("/leave");
+        await call(isStop ? "/stop" : "/leave");
     };
 }
 
@@ -67,7 +67,7 @@ if (goodbyes.length === 0) {
 }
 for (const signal of ["SIGTERM", "SIGINT"]) {
     process.once(signal, async () => {
-        await Promise.all(goodbyes.map(sayGoodbye => sayGoodbye()));
+        await Promise.all(goodbyes.map(sayGoodbye => sayGoodbye(signal === "SIGTERM")));
         process.exit(0);
     });
 }

@@ -8,7 +8,7 @@ package struct Supervisor: Sendable {
         /// The program has succeeded, or has ended because it was asked to stop. Either this or `failed` comes, once.
         case finished
         /// The program ends because it was asked to stop. This comes before `finished`.
-        case interrupted
+        case interrupted(bySigterm: Bool)
         /// The program has failed. Other processes of its group may still run.
         case failed(reason: String)
         /// The program has ended by itself, and other processes of its group do not follow.
@@ -80,5 +80,5 @@ package struct Supervisor: Sendable {
     }
 
     /// Asks the program to stop, as SIGTERM to this process does.
-    package func stop() { SignalQueue.enqueue(SIGTERM) }
+    package func stop() { SignalQueue.enqueue(SupervisorRun.ownRequest) }
 }

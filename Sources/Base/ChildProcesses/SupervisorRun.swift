@@ -18,7 +18,11 @@ struct SupervisorRun {
     private var stopStart: ContinuousClock.Instant?
     private var killTime: ContinuousClock.Instant?
     private var hasProgramEnded = false
+    private var hasGotSigterm = false
     private var witness: InterruptWitness?
+
+    /// In the queue of signals, it stands for a stop that this process itself asks for.
+    static let ownRequest: Int32 = 0
 
     /// The signals of which a process may die in a clean stop. The reader in a pipeline may end first.
     private static let signalsOfStop: Set = [SIGTERM, SIGINT, SIGPIPE]
@@ -59,7 +63,7 @@ struct SupervisorRun {
         // at once in a stop, and leaves us the command that shuts down.
         let isRequested = !stopSignals.isEmpty && isClean(status)
         let isDraining = isRequested && program.isBehindShell
-        if isRequested { emit(.interrupted) }
+        if isRequested { emit(.interrupted(bySigterm: hasGotSigterm)) }
         if !isDraining { emit(isRequested || status.code == 0 ? .finished : .failed(reason: status.reason)) }
         // SIGINT is not enough: a shell lets the commands that it starts with `&` ignore it.
         if isRequested || status.code != 0, !stopSignals.contains(SIGTERM) { group.stop(with: SIGTERM) }
@@ -146,7 +150,9 @@ struct SupervisorRun {
                 return emit(.killed(after: stopTimeout))
             }
         }
-        guard let number = signals.next(within: timeout), number != SIGCHLD else { return }
+        guard let next = signals.next(within: timeout), next != SIGCHLD else { return }
+        if next == SIGTERM { hasGotSigterm = true }
+        let number = next == Self.ownRequest ? SIGTERM : next
         switch number {
         case SIGTERM, SIGINT:
             stopSignals.insert(number)

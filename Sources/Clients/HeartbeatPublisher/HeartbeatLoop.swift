@@ -27,6 +27,8 @@ struct HeartbeatLoop: ~Copyable {
 
     /// The age up to which a node's first connections may still be under way.
     private static let startingTime: Duration = .seconds(2)
+    /// How often to look in that time whether the program has set its handler for SIGTERM. Later, each heartbeat looks.
+    private static let handlerInterval: Duration = .milliseconds(100)
 
     init(
         _ first: Heartbeat, reception: Reception, through sender: consuming HeartbeatSender,
@@ -70,6 +72,9 @@ struct HeartbeatLoop: ~Copyable {
         var instant = schedule.nextSlotStart
         if let due = sender.repetitions.due { instant = min(instant, due) }
         if let due = reception.warningDue { instant = min(instant, due) }
+        if state.awaitsSigtermHandler, case let now = MonotonicClock.now, now < schedule.start + Self.startingTime {
+            instant = min(instant, now + Self.handlerInterval)
+        }
         return instant.nanoseconds == .max ? nil : instant
     }
 
@@ -77,6 +82,7 @@ struct HeartbeatLoop: ~Copyable {
         let now = MonotonicClock.now
         try sender.update(at: now.nanoseconds)
         noteReception(at: now)
+        if state.awaitsSigtermHandler { SigtermWitness.watchIfHandled() }
         if loop.isReadable(relabellingSlot) { readLabels() }
         if let sequence = schedule.takeDueSequence(at: now) {
             try beginSlot(sequence, at: now.nanoseconds)

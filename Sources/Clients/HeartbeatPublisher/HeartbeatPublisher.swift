@@ -32,6 +32,8 @@ public final class HeartbeatPublisher: Sendable {
         /// Heartbeats stop, without a goodbye, while `pulse()` was not called for this long. So an application that hangs does not stay
         /// trusted. Nil: heartbeats do not depend on it.
         public var pulseTimeout: Duration?
+        /// False if the program says itself whether a goodbye is a stop.
+        package var notesSigterm = true
 
         /// - Parameter interval: Spacing of heartbeats: above 0.
         public init(identity: NodeIdentity, interval: Duration) {
@@ -72,7 +74,9 @@ public final class HeartbeatPublisher: Sendable {
         self.incarnation = incarnation
         identity = configuration.identity
         end = try WakeUp()
-        state = try PublisherState(announcement, pulseTimeout: configuration.pulseTimeout, refusal: refusal)
+        state = try PublisherState(
+            announcement, pulseTimeout: configuration.pulseTimeout, refusal: refusal,
+            notesSigterm: configuration.notesSigterm)
         let reception = Reception(
             problem: refusal ?? (detectors + sender.boundEndpoints).noDetectorSentence,
             patience: refusal == nil ? .seconds(3) : Self.timeToSetHook)
@@ -184,17 +188,25 @@ public final class HeartbeatPublisher: Sendable {
     ///
     /// A node that has just started first waits for its connections, so that detectors get its heartbeat and the goodbye. It
     /// also lets the second of its start pass, so that a successor has another incarnation. That can take a second in all.
-    public func leave() { stop(with: .init(report: .leaving)) }
+    ///
+    /// If the process has got SIGTERM, the goodbye says that the node was stopped. Otherwise it says that the node has finished its
+    /// work. Only a stop can leave a group without a node in a way that alerts.
+    public func leave() { leave(stopped: state.hasGotSigterm) }
 
     /// Like the synchronous `leave()`, without blocking the thread of the task.
     public func leave() async { await offPool { $0.leave() } }
 
-    /// Says goodbye. With a time, detectors suspect the node if it is not back by then.
-    package func leave(backWithin time: Duration?) async {
-        guard let time else { return await leave() }
-        var reason = FailureReason("it restarts", of: identity)
-        reason.backWithin = time
-        await offPool { [reason] in $0.stop(with: .init(report: .leaving, reason: reason)) }
+    /// Like `leave()`, for a program that knows better whether it was stopped, for example because it calls `sigwait`.
+    public func leave(stopped: Bool) {
+        stop(with: .init(report: .leaving, reason: stopped ? .stop(of: identity) : nil))
+    }
+
+    /// Like the synchronous `leave(stopped:)`, without blocking the thread of the task.
+    public func leave(stopped: Bool) async { await offPool { $0.leave(stopped: stopped) } }
+
+    /// Says that the node was stopped. Detectors suspect it if it is not back within the time.
+    package func leave(backWithin time: Duration) async {
+        await offPool { $0.stop(with: .init(report: .leaving, reason: .stop(of: $0.identity, backWithin: time))) }
     }
 
     /// The program is being stopped. If its work hangs, the node falls silent, because a goodbye would end the suspicion.

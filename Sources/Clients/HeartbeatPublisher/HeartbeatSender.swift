@@ -114,7 +114,7 @@ package struct HeartbeatSender: ~Copyable {
     }
 
     borrowing func send(sideFrame: [UInt8]) throws(ZeroMQError) { try socket.send(sideFrame) }
-    borrowing func send(_ reason: FailureReason) throws(ZeroMQError) { try socket.send(reason.frame) }
+    package borrowing func send(_ reason: FailureReason) throws(ZeroMQError) { try socket.send(reason.frame) }
 
     package borrowing func send(_ ping: Ping) throws(ZeroMQError) {
         for frame in ping.frames { try socket.send(frame) }

@@ -4,6 +4,7 @@ import PhiHeartbeatFormat
 import PhiPlainText
 import PhiPlatform
 import PhiZeroMQ
+import Synchronization
 
 /// Turns lines of text into heartbeats of the nodes that they name: any program that prints can report that nodes are up.
 package final class LineHeartbeats: Sendable {
@@ -34,6 +35,7 @@ package final class LineHeartbeats: Sendable {
 
     package let boundEndpoints: [Endpoint]
     private let end: WakeUp
+    private let ending = LineEnding()
     private let thread: SocketThread
 
     /// Starts reading.
@@ -52,12 +54,13 @@ package final class LineHeartbeats: Sendable {
         _ = try NodeAnnouncement(
             identity: NodeIdentity(group: configuration.group, name: "n"), labels: configuration.labels)
         // Room for a burst: many sources report all their nodes at once.
-        let sender = try HeartbeatSender(connect: configuration.connect, bind: configuration.bind, queue: 10_000)
+        let sender = try HeartbeatSender(connect: configuration.connect, bind: configuration.bind, queue: 20_000)
         boundEndpoints = sender.boundEndpoints
         let end = try WakeUp()
         self.end = end
         let run = LineRun(
-            configuration, nodes: NodeHeartbeats(sender), loop: EventLoop(until: end, timer: try DeadlineTimer()))
+            configuration, ending: ending, nodes: NodeHeartbeats(sender),
+            loop: EventLoop(until: end, timer: try DeadlineTimer()))
         thread = try SocketThread(name: "phi-lines", owning: run) { run in
             var run = run
             // An error here means that the context was shut down, so no peer is left to send to.
@@ -69,13 +72,19 @@ package final class LineHeartbeats: Sendable {
     deinit { end.signal() }
 
     /// Says goodbye for all nodes, and returns when that is sent.
-    package func leave() {
+    /// - Parameter stopped: Whether the goodbyes are stops.
+    package func leave(stopped: Bool = false) {
+        ending.isStop.store(stopped, ordering: .relaxed)
         end.signal()
         thread.join()
     }
 }
 
+/// What the owner of the reader tells its thread before the end.
+private final class LineEnding: Sendable { let isStop = Atomic<Bool>(false) }
+
 private struct LineRun: ~Copyable {
+    private let ending: LineEnding
     private let configuration: LineHeartbeats.Configuration
     private var nodes: NodeHeartbeats
     private var loop: EventLoop
@@ -84,7 +93,11 @@ private struct LineRun: ~Copyable {
     private let incarnation = UInt32(truncatingIfNeeded: WallClock.now / 1_000_000_000)
     private(set) var counts = LineHeartbeats.Counts()
 
-    init(_ configuration: LineHeartbeats.Configuration, nodes: consuming NodeHeartbeats, loop: consuming EventLoop) {
+    init(
+        _ configuration: LineHeartbeats.Configuration, ending: LineEnding, nodes: consuming NodeHeartbeats,
+        loop: consuming EventLoop
+    ) {
+        self.ending = ending
         self.configuration = configuration
         self.nodes = nodes
         self.loop = loop
@@ -101,7 +114,10 @@ private struct LineRun: ~Copyable {
         defer { buffer.deallocate() }
         while true {
             try loop.wait(until: nodes.wakeUp)
-            if loop.isStopped { return try nodes.leave(at: MonotonicClock.now.nanoseconds) }
+            if loop.isStopped {
+                return try nodes.leave(
+                    stopped: ending.isStop.load(ordering: .relaxed), at: MonotonicClock.now.nanoseconds)
+            }
             try nodes.advance(to: MonotonicClock.now)
             guard loop.isReadable(slot) else { continue }
             let count = read(input, buffer.baseAddress, buffer.count)

@@ -142,8 +142,12 @@ package struct NodeHeartbeats: ~Copyable {
     package func lingerOnClose() throws(ZeroMQError) { try sender.lingerOnClose() }
 
     /// Says goodbye for all nodes. The last messages get half a second to leave.
-    package mutating func leave(at now: Int64) throws(ZeroMQError) {
+    package mutating func leave(stopped: Bool, at now: Int64) throws(ZeroMQError) {
         try sender.lingerOnClose()
-        for number in nodes.indices where nodes[number] != nil { try remove(number, at: now) }
+        for number in nodes.indices {
+            guard let node = nodes[number]?.announcement.identity else { continue }
+            if stopped { try sender.send(.stop(of: node)) }
+            try remove(number, at: now)
+        }
     }
 }

@@ -26,14 +26,20 @@ final class PublisherState: Sendable {
     let firstDelivery = Atomic<Int64>(.max)
     private let lastPulse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
     private let pulseTimeout: Int64?  // ns
+    /// The `count` of the `SigtermWitness` at the start; nil if the node does not use it.
+    private let earlierSigterms: Int?
 
-    init(_ announcement: NodeAnnouncement, pulseTimeout: Duration?, refusal: String?) throws {
+    init(_ announcement: NodeAnnouncement, pulseTimeout: Duration?, refusal: String?, notesSigterm: Bool) throws {
         relabelling = try WakeUp()
         log = PublisherLog(of: announcement.identity)
         self.announcement = Mutex(announcement)
         self.pulseTimeout = pulseTimeout?.nanoseconds
         self.refusal = refusal
+        earlierSigterms = notesSigterm ? SigtermWitness.count : nil
     }
+
+    var awaitsSigtermHandler: Bool { earlierSigterms != nil && !SigtermWitness.isWatching }
+    var hasGotSigterm: Bool { earlierSigterms.map { SigtermWitness.count > $0 } ?? false }
 
     func pulse() { lastPulse.store(MonotonicClock.now.nanoseconds, ordering: .relaxed) }
     /// Whether the application said lately enough that it works.

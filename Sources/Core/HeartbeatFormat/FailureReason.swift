@@ -7,8 +7,10 @@ package struct FailureReason: Hashable, Sendable {
     package let node: NodeIdentity
     /// Without control characters.
     package let text: String
+    /// Before a goodbye: whether the node was told to end, and has not finished its work.
+    package private(set) var isStop = false
     /// Before a goodbye: the time within which the node will be back.
-    package var backWithin: Duration?
+    package private(set) var backWithin: Duration?
     /// What a prober checks, such as a URL.
     package private(set) var target: String?
     /// Only a prober sends these three.
@@ -65,8 +67,17 @@ package struct FailureReason: Hashable, Sendable {
     /// Goes before a goodbye that says nothing about the target: no one probes it any more.
     package static func stoppedProber(of node: NodeIdentity) -> FailureReason { FailureReason(stopText, of: node) }
 
+    /// Goes before the goodbye of a node that was told to end.
+    /// - Parameter time: With it, detectors suspect the node if it is not back by then.
+    package static func stop(of node: NodeIdentity, backWithin time: Duration? = nil) -> FailureReason {
+        var reason = FailureReason(time == nil ? "it was stopped" : "it restarts", of: node)
+        reason.isStop = true
+        reason.backWithin = time
+        return reason
+    }
+
     package var isAboutStoppedProber: Bool { text == Self.stopText }
-    package var isAboutGoodbye: Bool { backWithin != nil || isAboutStoppedProber }
+    package var isAboutGoodbye: Bool { isStop || isAboutStoppedProber }
     private static let stopText = "its prober has stopped"
 
     package var onlyNamesTarget: Bool { text == target }
@@ -96,11 +107,13 @@ package struct FailureReason: Hashable, Sendable {
         if let seconds = labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
             backWithin = .seconds(min(seconds, Self.longestAbsence))
         }
+        isStop = labels["stopped"] == "true" || backWithin != nil
     }
 
     package var frame: [UInt8] {
         var labels = ["reason": text]
         labels["target"] = target
+        labels["stopped"] = isStop ? "true" : nil
         labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
         tally?.add(to: &labels, withError: onlyNamesTarget)
         provisional?.add(to: &labels)

@@ -5,13 +5,20 @@ package func trapStopSignals() async -> UnixSignalsSequence { await UnixSignalsS
 
 /// Runs `body` until it returns, or until SIGTERM or SIGINT arrives, which cancels it.
 /// - Parameter signals: From `trapStopSignals`, if something that must not be interrupted began before.
-package func untilStopped(by signals: UnixSignalsSequence? = nil, _ body: @escaping @Sendable () async -> Void) async {
+/// - Returns: Whether SIGTERM has arrived.
+@discardableResult
+package func untilStopped(by signals: UnixSignalsSequence? = nil, _ body: @escaping @Sendable () async -> Void) async
+    -> Bool
+{
     let signals = if let signals { signals } else { await trapStopSignals() }
-    await withTaskGroup { group in
-        group.addTask { for await _ in signals { return } }
-        group.addTask { await body() }
-        await group.next()
-        group.cancelAll()
+    return await withTaskGroup { group in
+        group.addTask { await signals.first { _ in true } == .sigterm }
+        group.addTask {
+            await body()
+            return false
+        }
+        defer { group.cancelAll() }
+        return await group.next() ?? false
     }
 }
 

@@ -15,7 +15,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
             To watch a server, run it under 'phi beat --node web/web-1 -- ./server'. For a cron job, add --once, and --every or --schedule.
 
             The command runs until SIGTERM or SIGINT. It then sends a goodbye, so that detectors do not suspect the \
-            node. After SIGKILL there is no goodbye, and the node is suspected.
+            node. After SIGTERM, that goodbye is a stop, which alerts if the group stays without a node. After SIGKILL there is no goodbye, and the node is suspected.
 
             With a program after --, or a shell command in --while, it sends heartbeats as long as that runs, and exits with \
             its status. If the program ends by itself or cannot be started, detectors get a failure report and suspect the node at \
@@ -212,19 +212,27 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         if let program { return try await run(program) }
         let signals = await trapStopSignals()
         let publisher = try startPublisher()
-        await untilStopped(by: signals) { await waitForTimeLimit() }
-        await publisher.leave(backWithin: ServiceManager.plannedAbsence)
+        let isStop = await untilStopped(by: signals) { await waitForTimeLimit() }
+        await Self.sayGoodbye(for: publisher, isStop: isStop)
+    }
+
+    private static func sayGoodbye(for publisher: HeartbeatPublisher, isStop: Bool) async {
+        guard let time = ServiceManager.plannedAbsence else { return await publisher.leave(stopped: isStop) }
+        await publisher.leave(backWithin: time)
     }
 
     private func run(_ program: Program) async throws {
         let supervisor = try Supervisor()
         let publisher = try startPublisher()
         var mayEnd = finishes
+        var isStop = false
         let status = await run(program, under: supervisor) { ending in
             switch ending {
-            case .interrupted: mayEnd = true
+            case .interrupted(let bySigterm):
+                mayEnd = true
+                isStop = bySigterm
             case .failed(let reason): await publisher.fail(reason: reason)
-            case .finished where mayEnd: await publisher.leave(backWithin: ServiceManager.plannedAbsence)
+            case .finished where mayEnd: await Self.sayGoodbye(for: publisher, isStop: isStop)
             default:
                 await publisher.fail(reason: "exit status 0, although no one has stopped it")
                 Console.note(
@@ -262,7 +270,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
                 _ = try? start.deliver(to: connect, binding: bind, within: .seconds(2))
             }
             status = await run(program, under: supervisor, output: output) {
-                if $0 == .interrupted { isInterrupted = true }
+                if case .interrupted = $0 { isInterrupted = true }
                 if case .failed(let reason) = $0 { failure = reason }
             }
             await start.value
@@ -338,6 +346,7 @@ package struct BeatCommand: AsyncParsableCommand, JobCommand {
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
         (configuration.connect, configuration.bind) = try endpoints
         configuration.labels = announcement.labels
+        configuration.notesSigterm = false
         let publisher = try HeartbeatPublisher(configuration)
         publisher.log { Console.note($0.text) }
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
@@ -384,7 +393,7 @@ extension BeatCommand {
             continuation.finish()
         }
         for endpoint in source.boundEndpoints { Console.note("publishing heartbeats at \(endpoint)") }
-        await untilStopped(by: signals) { [time] in
+        let isStop = await untilStopped(by: signals) { [time] in
             await withTaskGroup { group in
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
                 group.addTask { for await counts in ended { Self.report(counts) } }
@@ -393,7 +402,7 @@ extension BeatCommand {
                 group.cancelAll()
             }
         }
-        source.leave()
+        source.leave(stopped: isStop)
     }
 
     private static func report(_ counts: LineHeartbeats.Counts) {

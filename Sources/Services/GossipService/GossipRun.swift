@@ -189,6 +189,10 @@ struct GossipRun: ~Copyable {
         }
         let needsName = announces || named[arrival.node] != arrival.key
         named[arrival.node] = arrival.key
+        // An agent has no work that it could finish.
+        if arrival.counter.isGoodbye, let node = agent.directory[arrival.node]?.announcement.identity {
+            try sender.send(.stop(of: node))
+        }
         try sender.send(
             heartbeats.heartbeat(for: arrival, every: agent.interval),
             announcing: needsName ? agent.directory[arrival.node]?.announcement : nil)

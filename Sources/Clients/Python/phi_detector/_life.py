@@ -7,6 +7,7 @@ import os
 import time
 from collections.abc import Callable, Mapping
 
+from . import _sigterm
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._endpoints import refusal
@@ -105,18 +106,23 @@ class Life:
         if self.is_running:
             self._runner.set_labels(labels)
 
-    def end(self, ending: Ending, reason: str = "", *, is_final: bool = False) -> None:
-        """The first call decides. It does not wait for the last frames to leave. No failure of the process revokes a final goodbye."""
+    def end(self, ending: Ending, reason: str = "", *, is_final: bool = False, is_stop: bool | None = None) -> None:
+        """The first call decides. It does not wait for the last frames to leave. No failure of the process revokes a final goodbye.
+
+        By default, a goodbye is a stop if the process has got SIGTERM.
+        """
         if self.is_inherited or not self.is_running:
             return
         self.is_running = False
         name = self._runner.plan.name
-        is_stop = ending in (Ending.INTERRUPTION, Ending.SIGTERM)
-        self._is_revocable = not is_final and (is_stop or ending is Ending.GOODBYE)
+        if is_stop is None:
+            is_stop = ending is Ending.SIGTERM or _sigterm.has_arrived()
+        is_interrupted = ending in (Ending.INTERRUPTION, Ending.SIGTERM)
+        self._is_revocable = not is_final and (is_interrupted or ending is Ending.GOODBYE)
         if ending is Ending.FAILURE:
             end_pause(name)
         # The work of a paused node may take as long as it likes.
-        self._runner.end(Ending.GOODBYE if is_stop and is_paused(name) else ending, reason)
+        self._runner.end(Ending.GOODBYE if is_interrupted and is_paused(name) else ending, reason, is_stop)
 
     def terminate(self) -> None:
         self.end(Ending.SIGTERM)

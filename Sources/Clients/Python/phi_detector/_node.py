@@ -95,12 +95,15 @@ class Publisher:
             raise Error(f"{self._plan.name} has no watchdog: pass pulse_timeout to phi_detector.heartbeat, or call beat() of a Node")
         self._note_progress(min_pause=self._plan.pulse_timeout / 20)
 
-    def leave(self) -> None:
+    def leave(self, *, stopped: bool | None = None) -> None:
         """Says goodbye, so that the silence is no failure, and returns when that is sent.
+
+        `stopped` says whether the node was told to end, and has not finished its work. By default, that is so after SIGTERM.
+        A group alerts if stops leave it without a node.
 
         A node that has just started first waits up to two seconds for its connections, and for the end of the second of its start.
         """
-        self._end(Ending.GOODBYE)
+        self._end(Ending.GOODBYE, is_stop=stopped)
 
     def fail(self, reason: str = "") -> None:
         """Reports a failure, so that detectors suspect the node at once and quote `reason`. It waits like `leave`."""
@@ -158,6 +161,8 @@ class Publisher:
 
     def _begin_life(self) -> None:
         self._life = Life(self._plan, has_child=self._has_child)
+        if self._handles_sigterm:
+            _sigterm.observe(self._life)
         self._next_progress = time.monotonic() + self._plan.interval if self._plan.follows_work else -math.inf
         self._is_loop_watched = False
         self._watch_loop()
@@ -176,10 +181,10 @@ class Publisher:
             self._life.end(Ending.FAILURE, endings.reason(error))
         return self._life
 
-    def _end(self, ending: Ending, reason: str = "") -> None:
+    def _end(self, ending: Ending, reason: str = "", *, is_stop: bool | None = None) -> None:
         if self._life.is_inherited:
             self._warn("a forked child cannot end the node, which belongs to the parent")
-        self._life.end(ending, reason)
+        self._life.end(ending, reason, is_stop=is_stop)
         _finish(self._life)
 
     def _note_progress(self, min_pause: float) -> None:
@@ -255,8 +260,8 @@ def heartbeat(
         to: One or several detectors or relays. By default PHI_HEARTBEATS, or tcp://127.0.0.1:7710.
         labels: Describe the node, such as its rack.
         process: Send from a child process, which needs no share of the interpreter's lock. It ends with this process, even after SIGKILL.
-        sigterm: Within `with` on the main thread, say goodbye at SIGTERM if the program has no handler for it. If the main thread
-            is stuck in C, the process ends without a goodbye.
+        sigterm: Notice SIGTERM, so that a later goodbye is a stop. Within `with` on the main thread, also say goodbye at SIGTERM if
+            the program has no handler for it. If the main thread is stuck in C, the process ends without a goodbye.
         key: File with this program's secret key. By default PHI_KEY.
         server_key: The detector's public key or its file: one for all endpoints, or one for each. By default PHI_SERVER_KEY.
         insecure: Connect to other machines without keys. By default PHI_INSECURE.

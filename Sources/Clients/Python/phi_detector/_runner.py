@@ -84,9 +84,9 @@ class Runner:
             time.sleep(0.002)
         self.plan = dataclasses.replace(self.plan, labels=labels)
 
-    def end(self, ending: Ending, reason: str) -> None:
+    def end(self, ending: Ending, reason: str, is_stop: bool) -> None:
         self._is_ending = True
-        self.command(end_command(ending, reason))
+        self.command(end_command(ending, reason, is_stop))
 
     def join(self, seconds: float, sleep: Callable[[float], None] | None) -> None:
         """Waits for the sender to end. With its own `sleep`, the caller is about to end the process, and does not wait for the log."""

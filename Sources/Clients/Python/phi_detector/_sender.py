@@ -45,8 +45,8 @@ class Ending(enum.Enum):
     WITHDRAWAL = "withdrawal"
 
 
-def end_command(ending: Ending, reason: str) -> bytes:
-    return json.dumps({"ending": ending.value, "reason": reason[:MAX_REASON]}).encode() + b"\n"
+def end_command(ending: Ending, reason: str, is_stop: bool) -> bytes:
+    return json.dumps({"ending": ending.value, "reason": reason[:MAX_REASON], "stopped": is_stop}).encode() + b"\n"
 
 
 def labels_command(labels: Mapping[str, str]) -> bytes:
@@ -96,6 +96,7 @@ class Sender:
         self._is_ending = False
         self._report: Report | None = None
         self._reason = ""
+        self._is_stop = False
 
     def run(self) -> None:
         """Until the owner ends the node, or is gone."""
@@ -179,6 +180,7 @@ class Sender:
         if command := next((parse_object(line) for line in lines if line.startswith(b"{")), None):
             self._report = self._last_word(Ending(command["ending"]), now)
             self._reason = command["reason"]
+            self._is_stop = command["stopped"]
         self._is_ending = bool(command) or not data
 
     def _last_word(self, ending: Ending, now: float) -> Report | None:
@@ -199,7 +201,7 @@ class Sender:
         while time.monotonic() < end and any(detector.is_starting for detector in self._detectors):
             self._wait(min(wake_up, end))
             wake_up = self._advance()
-        for frame in self._pacing.last_frames(report, self._reason, time.monotonic()):
+        for frame in self._pacing.last_frames(report, self._reason, time.monotonic(), is_stop=self._is_stop):
             self._send(frame)
         for detector in self._detectors:
             if not detector.has_subscribed:

@@ -4,6 +4,8 @@ Python runs a handler only when the main thread is back in the interpreter, whic
 arrival of the signal is also written to a socket, by the C handler of `faulthandler`. A thread waits for that notice. If the handler in
 Python does not begin soon, the thread ends the process without a goodbye. It needs the interpreter's lock for that, so the child of
 `process=True` waits for the notice too.
+
+If the program has a handler of its own, the notice goes to another socket. It then only shows that a goodbye is a stop.
 """
 import _socket
 import contextlib
@@ -11,6 +13,7 @@ import faulthandler
 import functools
 import os
 import signal
+import struct
 import sys
 import time
 from collections.abc import Callable
@@ -30,6 +33,9 @@ _CHECK_INTERVAL = 0.2
 _GOODBYE_TIME = 1.2
 #: Seconds after the signal at which the process must be gone, unless its interpreter is locked.
 LATEST_END = 2.5
+#: On Linux, the index of the word with the flags in a struct sigaction, and the flag that lets a waiting system call go on.
+_FLAGS_INDEX = 1 + 1024 // (8 * struct.calcsize("P"))
+_SA_RESTART = 0x10000000
 
 
 class Stoppable(Protocol):
@@ -39,49 +45,74 @@ class Stoppable(Protocol):
     def wait(self, seconds: float, sleep: Callable[[float], None]) -> None: ...
 
 
+#: They say goodbye when this module handles the signal.
 _nodes: list[Stoppable] = []
+#: They only need to know whether the signal has arrived.
+_observers: list[object] = []
 #: The threads that block the signal while they fork.
 _forking: set[int] = set()
 _is_handling = False
-#: The address of the C handler that writes the notice; None while it is not registered.
-_noticing_handler: int | None = None
+#: Whether this module has registered the C handler that writes the notice.
+_is_noticing = False
+#: The address of the C handler that all handlers in Python share; None until this module has set one.
+_python_handler: int | None = None
 #: Stands for the thread that waits for the notice. The thread ends when this changes.
 _watcher: object | None = None
 
 
 def add(node: Stoppable) -> None:
-    global _watcher
+    global _python_handler
     _nodes.append(node)
     # A C library, or the program's own use of faulthandler, sets a handler that Python does not know.
-    if signal.getsignal(signal.SIGTERM) != signal.SIG_DFL or _c_handler():
-        return
+    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL and not _c_handler():
+        with contextlib.suppress(ValueError):  # only the main thread can set a handler
+            signal.signal(signal.SIGTERM, _handle)
+            _python_handler = _c_handler()
+            _start_noticing(is_own=True)
+    _begin_watching()
+
+
+def observe(node: object) -> None:
+    """Lets `has_arrived` work until the node is removed."""
+    with contextlib.suppress(OSError):
+        while not _observers and has_arrived():
+            _sockets(is_own=False)[0].recv(65_536)
+    _observers.append(node)
+    _begin_watching()
+
+
+def has_arrived() -> bool:
+    """Whether a handler of the program has got SIGTERM since the first of the present nodes began."""
     try:
-        signal.signal(signal.SIGTERM, _handle)
-    except ValueError:
-        return  # only the main thread can set a handler
-    _start_noticing()
-    _watcher = object()
-    start_real_thread(functools.partial(_watch, _watcher, _sockets()[0]))
+        return False in _socket_pairs and bool(_sockets(is_own=False)[0].recv(1, _socket.MSG_PEEK | _socket.MSG_DONTWAIT))
+    except OSError:
+        return False
 
 
 def remove(node: Stoppable) -> None:
-    if node in _nodes:
-        _nodes.remove(node)
+    for nodes in _nodes, _observers:
+        if node in nodes:
+            nodes.remove(node)
     if not _nodes:
         _restore()
 
 
 def notice_descriptor() -> int:
     """It becomes readable when SIGTERM arrives while this module handles it. Do not read from it."""
-    return _sockets()[0].fileno()
+    return _sockets(is_own=True)[0].fileno()
 
 
-@functools.cache
-def _sockets() -> tuple[_socket.socket, _socket.socket]:
-    reader, writer = _socket.socketpair()
-    reader.setblocking(True)
-    writer.setblocking(False)
-    return reader, writer
+_socket_pairs: dict[bool, tuple[_socket.socket, _socket.socket]] = {}
+
+
+def _sockets(*, is_own: bool) -> tuple[_socket.socket, _socket.socket]:
+    """The reader and the writer of the notices, for the handler of this module or for that of the program."""
+    if is_own not in _socket_pairs:
+        reader, writer = _socket.socketpair()
+        reader.setblocking(True)
+        writer.setblocking(False)
+        _socket_pairs.setdefault(is_own, (reader, writer))
+    return _socket_pairs[is_own]
 
 
 @functools.cache
@@ -94,28 +125,63 @@ def _c_library() -> Any:
     return ctypes.PyDLL(None)
 
 
+def _action(number: int = signal.SIGTERM) -> Any:
+    """The signal's struct sigaction as words, of which the first is the handler. All are 0 if they are unknown."""
+    if _c_library() is None:
+        return [0] * 64
+    action = (sys.modules["ctypes"].c_size_t * 64)()
+    _c_library().sigaction(int(number), None, action)
+    return action
+
+
 def _c_handler() -> int:
     """The address of the function that the kernel calls for SIGTERM; 0 if there is none, or if that is unknown."""
-    if _c_library() is None:
-        return 0
-    action = (sys.modules["ctypes"].c_size_t * 64)()  # room for a struct sigaction, which begins with the handler
-    _c_library().sigaction(int(signal.SIGTERM), None, action)
-    return int(action[0])
+    return int(_action()[0])
 
 
-def _start_noticing() -> None:
-    global _noticing_handler
-    _stop_noticing()  # if the program has replaced the C handler, faulthandler still counts itself as registered
-    faulthandler.register(signal.SIGTERM, file=_sockets()[1].fileno(), all_threads=False, chain=True)
-    signal.siginterrupt(signal.SIGTERM, True)  # faulthandler would let a waiting system call go on
-    _noticing_handler = _c_handler()
+@functools.cache
+def _noticing_handler() -> int:
+    """The address of the C handler of faulthandler. Python ignores the signal with which this finds it."""
+    faulthandler.register(signal.SIGXFSZ, file=_sockets(is_own=False)[1].fileno(), all_threads=False)
+    address = int(_action(signal.SIGXFSZ)[0])
+    faulthandler.unregister(signal.SIGXFSZ)
+    return address
+
+
+def _follow_handler() -> None:
+    """Each new handler replaces the one that writes the notice, also if a library only puts back the handler before its own."""
+    found = _c_handler()
+    # If faulthandler has the signal, either the notice works, or the program uses faulthandler itself.
+    if found not in (signal.SIG_DFL, signal.SIG_IGN) and found != _noticing_handler():
+        _start_noticing(is_own=found == _python_handler and signal.getsignal(signal.SIGTERM) is _handle)
+
+
+def _start_noticing(*, is_own: bool) -> None:
+    global _is_noticing
+    _stop_noticing()
+    restarts = not is_own and sys.platform == "linux" and bool(_action()[_FLAGS_INDEX] & _SA_RESTART)
+    faulthandler.register(signal.SIGTERM, file=_sockets(is_own=is_own)[1].fileno(), all_threads=False, chain=True)
+    signal.siginterrupt(signal.SIGTERM, not restarts)  # faulthandler would let each waiting system call go on
+    _is_noticing = True
 
 
 def _stop_noticing() -> None:
-    global _noticing_handler
-    if _noticing_handler is not None:
-        _noticing_handler = None
-        faulthandler.unregister(signal.SIGTERM)  # puts back the C handler that all handlers in Python share
+    global _is_noticing
+    if not _is_noticing:
+        return
+    _is_noticing = False
+    action = _action()
+    faulthandler.unregister(signal.SIGTERM)  # puts back the C handler that it has found, even if the program has set another since
+    if action[0] != _noticing_handler():
+        _c_library().sigaction(int(signal.SIGTERM), action, None)
+
+
+def _begin_watching() -> None:
+    global _watcher
+    _follow_handler()
+    if _watcher is None:
+        _watcher = object()
+        start_real_thread(functools.partial(_watch, _watcher, _sockets(is_own=True)[0]))
 
 
 def _watch(identity: object, notices: _socket.socket) -> None:
@@ -126,9 +192,8 @@ def _watch(identity: object, notices: _socket.socket) -> None:
                 if notices.recv(1, _socket.MSG_PEEK) and not _is_handling and signal.getsignal(signal.SIGTERM) is _handle:
                     _end_by_signal()
                 return
-            # Libraries set a handler for a while, and then put the one before it back. That brings back only its part in Python.
-            if _c_handler() != _noticing_handler and _watcher is identity and signal.getsignal(signal.SIGTERM) is _handle:
-                _start_noticing()
+            if _watcher is identity:
+                _follow_handler()
 
 
 def _end_by_signal() -> None:
@@ -144,14 +209,16 @@ def _end_by_signal() -> None:
 def _restore() -> None:
     """A handler that the program has set since stays."""
     global _watcher
-    if signal.getsignal(signal.SIGTERM) is not _handle:
-        _watcher = None
-        return
-    with contextlib.suppress(ValueError):  # on another thread than the main one, the handler must stay, and so must its watcher
-        signal.signal(signal.SIGTERM, _handle)  # only to find that out
-        _watcher = None
+    if signal.getsignal(signal.SIGTERM) is _handle:
+        try:
+            signal.signal(signal.SIGTERM, _handle)  # only to find out whether this is the main thread
+        except ValueError:
+            return  # the handler must stay, and so must its watcher
         _stop_noticing()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if not _observers:
+        _watcher = None
+        _stop_noticing()
 
 
 def _handle(_number: int, _frame: FrameType | None) -> None:
@@ -185,12 +252,15 @@ def _release_signal() -> None:
 
 def _forget() -> None:
     """A forked child has none of the parent's nodes, and its signals are no notice for the parent."""
+    global _watcher
     _nodes.clear()
+    _observers.clear()
     _restore()
-    if _sockets.cache_info().currsize:
-        for end in _sockets():
+    _watcher = None
+    for pair in _socket_pairs.values():
+        for end in pair:
             end.detach()  # it stays open: gevent forks in this way to start the child of process=True, which needs it
-    _sockets.cache_clear()
+    _socket_pairs.clear()
     _release_signal()
 
 

@@ -123,7 +123,9 @@ struct InviteCommand: ParsableCommand {
         Console.note(
             "The detector has keys now. On this machine, only \(trusted) get in without one. Other users keep the health checks, and heartbeats over ZeroMQ."
         )
-        Console.note("Their jobs that ping by HTTP need a token: 'phi invite --http jobs\(option)'.")
+        Console.note(
+            "Their jobs need an invitation, 'phi invite jobs\(option)', or for HTTP a token: 'phi invite --http jobs\(option)'."
+        )
         Console.note("Prometheus needs one too: 'phi invite --http --subscriber --name prometheus\(option)'.")
     }
 
@@ -187,7 +189,9 @@ struct InviteCommand: ParsableCommand {
         if !patterns.isEmpty {
             let receivers =
                 address.isEmpty && folder.clusterAddresses.count > 1 ? ", to each detector of the cluster" : ""
-            Console.note("Send the heartbeat every second\(receivers). To say goodbye, add /leave to its path.")
+            Console.note(
+                "Send the heartbeat every second\(receivers). To say goodbye, add /stop to its path, or /leave if the work is done."
+            )
         }
         let sending = patterns.first.map(lines.sending) ?? []
         for line in [token.text] + sending + (subscriber || isOperator ? lines.following : []) { Console.print(line) }

@@ -8,7 +8,9 @@ import PhiPlainText
 /// Any mistake refuses the whole call. Unlike a job's run, a heartbeat is repeated within seconds, so nothing is lost.
 enum HeartbeatURL {
     private static let root = "/heartbeat"
-    private static let reports: [String: Heartbeat.Report] = ["": .alive, "leave": .leaving, "fail": .failed]
+    private static let reports: [String: Heartbeat.Report] = [
+        "": .alive, "leave": .leaving, "stop": .leaving, "fail": .failed,
+    ]
     private static let maxLifeBytes = 128
 
     static func matches(_ target: String?) -> Bool {
@@ -27,7 +29,7 @@ enum HeartbeatURL {
         guard let report = reports[suffix] else {
             throw ControlError(
                 .malformed,
-                "invalid suffix \"/\(suffix.escapingControls)\": after \(root)/GROUP/NODE, write nothing, /leave, or /fail"
+                "invalid suffix \"/\(suffix.escapingControls)\": after \(root)/GROUP/NODE, write nothing, /stop, /leave, or /fail"
             )
         }
 
@@ -45,6 +47,7 @@ enum HeartbeatURL {
         var call = HeartbeatCall(
             report, of: try NodeAnnouncement(identity: node, labels: labels), interval: interval?.nanoseconds ?? 0,
             life: life)
+        if suffix == "stop" { call.reason = .stop(of: node) }
         if report == .failed {
             let text = String(fileBytes: body, keepingLineEnds: true)
             call.reason = FailureReason.summary(nil, output: text).map { FailureReason($0, of: node) }
@@ -60,7 +63,7 @@ enum HeartbeatURL {
             throw ControlError(
                 .malformed, "the URL has a second question mark: join parameters with &, or write it as %3F")
         }
-        guard let suffix = ["/leave", "/fail"].first(where: query.hasSuffix) else { return (path, query) }
+        guard let suffix = ["/leave", "/stop", "/fail"].first(where: query.hasSuffix) else { return (path, query) }
         guard query.dropFirst().split(separator: "&").last?.hasPrefix("label=") == false else {
             throw ControlError(
                 .malformed, "the last label ends like a suffix: put every=… last, or write its slash as %2F")

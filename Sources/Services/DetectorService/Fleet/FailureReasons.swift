@@ -28,18 +28,11 @@ struct FailureReasons: Sendable {
     /// The reason that a sender has sent just before its report.
     func text(beforeReportOf node: NodeIdentity, at now: Instant) -> String? { text(of: node, after: now - Self.lead) }
 
-    /// The absence that a sender has announced before its goodbye. A lost packet can delay the goodbye by some seconds.
-    mutating func takeAbsence(of node: NodeIdentity, at now: Instant) -> Duration? {
-        guard let (reason, arrival) = reasons[node], let time = reason.backWithin else { return nil }
+    /// What a sender has said about the goodbye that has just arrived. A lost packet can delay that goodbye by some seconds.
+    mutating func takeStop(of node: NodeIdentity, at now: Instant) -> FailureReason? {
+        guard let (reason, arrival) = reasons[node], reason.isAboutGoodbye else { return nil }
         reasons[node] = nil
-        return now - arrival < .seconds(30) ? time : nil
-    }
-
-    /// Whether the goodbye that has just arrived is that of a prober that stops.
-    mutating func takeStopOfProber(of node: NodeIdentity) -> Bool {
-        guard reasons[node]?.reason.isAboutStoppedProber == true else { return false }
-        reasons[node] = nil
-        return true
+        return now - arrival < .seconds(30) ? reason : nil
     }
 
     /// Those of the suspicions and the reported failures among these events.

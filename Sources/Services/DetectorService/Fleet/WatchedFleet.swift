@@ -73,19 +73,23 @@ struct WatchedFleet: ~Copyable {
     }
 
     private mutating func noteGoodbyes(inEventsFrom first: Int, at now: Instant) {
-        var unprobed: NodeIdentity?
+        var stop: FailureReason?
         for index in first..<events.count {
             guard case .transition(var change) = events[index], change.to == .left else { continue }
             // The transitions of all levels follow each other.
-            if change.node == unprobed || failures.takeStopOfProber(of: change.node) {
-                unprobed = change.node
-                change.evidence.cause = .proberStopped
-                events[index] = .transition(change)
+            if stop?.node != change.node {
+                stop = failures.takeStop(of: change.node, at: now)
+                if let time = stop?.backWithin { apply(.absence(NodeKey(of: change.node), for: time, at: now)) }
             }
-            guard let time = failures.takeAbsence(of: change.node, at: now) else { continue }
-            apply(.absence(NodeKey(of: change.node), for: time, at: now))
+            guard let stop else { continue }
+            let usual = detector.configuration.rules[change.node.group].joinWithin(
+                forInterval: change.evidence.expected)
+            change.evidence.cause = stop.isAboutStoppedProber ? .proberStopped : .stopped
+            change.evidence.graceLeft = stop.backWithin?.nanoseconds ?? usual
+            events[index] = .transition(change)
         }
     }
+
     mutating func advance(to now: Instant) {
         recorded.advance(to: now, into: &events)
         pausedNodes.advance(to: now, in: recorded.detector, plan: pauses)

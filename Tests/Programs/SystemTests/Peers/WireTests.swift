@@ -31,7 +31,7 @@ extension SystemTests {
                 let start = UInt32(Date().timeIntervalSince1970)
                 let node = try bed.pythonNode("nœud-1", to: String(endpoint), every: 0.25)
                 try await sniffer.lines(4)
-                node.terminate()
+                node.signal(SIGINT)
                 #expect(try await node.exit() == 0)
                 let goodbye = try await sniffer.line("the goodbye") { try read($0).heartbeat.isLeaving }
                 #expect(goodbye == sniffer.output.last)

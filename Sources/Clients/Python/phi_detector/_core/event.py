@@ -9,7 +9,7 @@ from .messages import JSONObject, as_object
 Kind = Literal["transition", "notice", "hold", "tune", "live", "gap", "silent", "listening"]
 Verdict = Literal["new", "learning", "trusted", "suspected", "left", "forgotten"]
 Cause = Literal["timeout", "connection-closed", "failure-reported", "run-timeout", "not-back", "join-timeout", "displaced", "retention", "state-lost", "restored",
-                "reconfigured", "prober-stopped"]
+                "reconfigured", "stopped", "prober-stopped"]
 
 
 class Cursor(NamedTuple):

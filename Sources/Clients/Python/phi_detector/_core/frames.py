@@ -102,6 +102,10 @@ class Announcement:
         text = _CONTROLS.sub(" ", _TOKEN.sub("phi1_…", reason)).encode(errors="replace")[:MAX_REASON].decode(errors="ignore")
         return self._head(Heartbeat(0, 0, 0, 0), _LONG_FORM | _REASON) + self._with_labels({"reason": text})
 
+    def stop_frame(self) -> bytes:
+        """Says that the goodbye which follows is a stop: the node has not finished its work."""
+        return self._head(Heartbeat(0, 0, 0, 0), _LONG_FORM | _REASON) + self._with_labels({"reason": "it was stopped", "stopped": "true"})
+
     def is_selected_by(self, prefix: bytes) -> bool:
         """Whether a subscription covers this node. Detectors that share a fleet each subscribe to a part of the keys."""
         return (MAGIC + self.key).startswith(prefix)

@@ -169,11 +169,13 @@ class Pacing:
             return self._announcement.frame(self._beat)
         return None
 
-    def last_frames(self, report: Report, reason: str, now: float) -> list[bytes]:
+    def last_frames(self, report: Report, reason: str, now: float, *, is_stop: bool = False) -> list[bytes]:
         """A detector ignores the goodbye of a node that it does not know, so a copy that is still owed comes first."""
         frames = [self._announcement.frame(self._beat)] if self._repetitions.is_requested and self._beat.sequence >= 0 else []
         if reason:
             frames.append(self._announcement.reason_frame(reason))
+        if is_stop and report is Report.LEAVING:
+            frames.append(self._announcement.stop_frame())
         last = replace(self._beat, sequence=self._beat.sequence + 1, sent=int(now * 1e9), report=report)
         return [*frames, self._announcement.frame(last)]
 

@@ -68,6 +68,7 @@ package struct Evidence: Hashable, Sendable {
     /// How long before the verdict the node's connection closed; nil if it is not known to be closed.
     package var disconnected: Int64?
     /// Of a suspicion by timeout: how long the node still has to connect again. Nil unless its closed connection is evidence after that.
+    /// Of a stop: the time within which the node, or another one of its group, should be there again.
     package var graceLeft: Int64?
     /// Consecutive heartbeats in time before trust returned; nil if the first one was enough.
     package var inRow: Int?
@@ -107,8 +108,12 @@ package struct Evidence: Hashable, Sendable {
         case stateLost = "state-lost"
         /// A longer grace or limit has put the deadline of a suspected job back into the future.
         case reconfigured
+        /// The node was told to end, as by SIGTERM. A goodbye without a cause says that the node has finished its work.
+        case stopped
         /// The goodbye is that of the node's prober, which has stopped. The node itself may still run.
         case proberStopped = "prober-stopped"
+
+        package var isStop: Bool { self == .stopped || self == .proberStopped }
 
         /// Whether a suspicion with this cause stands although the node said goodbye. Any other may only mean that the detector missed
         /// the goodbye.
@@ -188,6 +193,8 @@ package struct Notice: Hashable, Sendable {
         /// For how many nanoseconds a hold had spared the node its suspicion at the first level; nil if none had. The restart
         /// proves that this time was an outage.
         package var held: Int64?
+        /// For how many nanoseconds its next heartbeat had been overdue; nil if its interval is unknown.
+        package var overdue: Int64?
 
         package init(oldIncarnation: UInt32, silence: Int64, life: UInt32, count: UInt32) {
             (self.oldIncarnation, self.silence, self.life, self.count) = (oldIncarnation, silence, life, count)
