@@ -16,6 +16,8 @@ struct FailedRun: Sendable {
     private(set) var lastSuccess: Timestamp?
     /// When the run was due, the last success, and what ends the alert.
     private var circumstances: String
+    /// When the next run is due, if this one has failed before its time. It is not saved, because a snapshot brings it again.
+    private var nextRun: Timestamp?
     /// When the reason last changed in a way that receivers must be told; nil if it never did.
     private(set) var newsTime: Timestamp?
     private var newsCount = 0
@@ -41,10 +43,11 @@ struct FailedRun: Sendable {
         lastSuccess = run.lastSuccess
         var facts: [String] = []
         // A run by hand may fail long before the next one is due.
-        if let due = run.due { facts.append("\(due <= time ? "due" : "next run due") \(due.forPeople)") }
+        if let due = run.due, due > time { nextRun = due }
+        if let due = run.due, due <= time { facts.append("due \(due.forPeople)") }
         if let success = run.lastSuccess {
             facts.append("last success \(success.forPeople)")
-        } else if !facts.isEmpty {
+        } else if run.due != nil {
             facts.append("no success yet")
         }
         if run.successesNeeded > 1 { facts.append("trust_again_after needs \(run.successesNeeded) successes in a row") }
@@ -60,24 +63,28 @@ struct FailedRun: Sendable {
     }
 
     /// Follows the name of the job and a colon.
-    var description: String { circumstances.isEmpty ? reason : "\(reason) (\(circumstances))" }
+    var description: String {
+        let facts = [nextRun.map { "next run due \($0.forPeople)" } ?? "", circumstances].filter { !$0.isEmpty }
+        return facts.isEmpty ? reason : "\(reason) (\(facts.joined(separator: "; ")))"
+    }
 
     /// Takes over a later run of the same job.
     mutating func follow(_ later: FailedRun) {
         if later.time > time {
-            circumstances = later.circumstances
             output = later.output
             noteFailure(later.reason, at: later.time)
         }
-        if later.time == time { successBeforeMiss = later.successBeforeMiss }
+        guard later.time == time else { return }
+        circumstances = later.circumstances
+        nextRun = later.nextRun
+        successBeforeMiss = later.successBeforeMiss
     }
 
     /// A run has failed while the job was down already.
     mutating func noteFurtherFailure(_ newReason: String, output newOutput: String?, at newTime: Timestamp) {
         guard newTime >= time else { return }
         output = newOutput
-        circumstances = circumstances.split(separator: "; ").filter { !$0.hasPrefix("next run due") }.joined(
-            separator: "; ")
+        nextRun = nil
         noteFailure(newReason, at: newTime)
     }
 
