@@ -37,11 +37,18 @@ struct Outage: Sendable {
     var isPartial = false
     /// How many of its members other nodes have replaced.
     var replacements = 0
+    /// Of an outage of the fleet: the narrower domains in which it has had members.
+    private var narrowerDomains: Set<Domains.Key> = []
 
     init(_ cause: Cause, since onset: Timestamp, at now: Instant) {
         self.onset = onset
         self.cause = cause
         lastProgress = now
+    }
+
+    mutating func note(newMember slot: Fleet.Slot, in fleet: Fleet) {
+        lastFailure = max(lastFailure, fleet.lastFailure(of: slot))
+        if cause == .domain(.fleet) { narrowerDomains.formUnion(fleet.narrowerDomains(of: slot)) }
     }
 
     /// Whether there is evidence of a repair. Nodes that fail together after a repair are a new outage.
@@ -66,6 +73,9 @@ struct Outage: Sendable {
         if hasOnlyJobs(thatFailedLongBefore: slot, in: fleet) { return true }
         // Nodes that share only a moment explain no failure that comes after their page.
         if isPartial, cause == .domain(.fleet), fleet.lastFailure(of: slot) > max(opening, lastFailure) { return true }
+        if cause == .domain(.fleet), fleet.isLaterDeath(slot, than: max(opening, lastFailure), in: narrowerDomains) {
+            return true
+        }
         // To be in a domain with most of the fleet says little about a node. So such an outage grows only while failures keep coming.
         guard let id = domain(in: fleet), 2 * fleet.domains[id].watched > fleet.domains[Domains.fleet].watched else {
             return false
@@ -163,4 +173,16 @@ extension Outage.Cause {
 extension IncidentSettings {
     /// How long a node may stay silent after the repair of its cause, beside its own timeout.
     var timeToReturn: Duration { max(after, IncidentTiming.grace) }
+}
+
+extension Fleet {
+    /// The node's domains, apart from the whole fleet.
+    func narrowerDomains(of slot: Slot) -> [Domains.Key] {
+        self[slot].domains.map { domains[$0].key }.filter { $0 != .fleet }
+    }
+
+    /// Whether the node was still alive when a page about these domains went out, and is in none of them.
+    func isLaterDeath(_ slot: Slot, than page: Timestamp, in paged: Set<Domains.Key>) -> Bool {
+        onsets[slot]?.wasHeard(.zero, after: page) == true && paged.isDisjoint(with: narrowerDomains(of: slot))
+    }
 }

@@ -42,7 +42,7 @@ struct OutageTable: Sendable {
             if causes[slot] != nil { outage.hasTakenOver = true }
             remove(slot, .merged, in: fleet, at: now)
             causes[slot] = cause
-            outage.lastFailure = max(outage.lastFailure, fleet.lastFailure(of: slot))
+            outage.note(newMember: slot, in: fleet)
             moved.append(slot)
             // A child that failed much earlier than its parent has another cause.
             let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(

@@ -68,7 +68,7 @@ struct Outages: Sendable {
     /// - Returns: False if one of its nodes is in another outage.
     mutating func restore(_ saved: Outage, in fleet: Fleet) -> Bool {
         var outage = saved
-        outage.lastFailure = outage.members.map(fleet.lastFailure).max() ?? .distantPast
+        for slot in outage.members { outage.note(newMember: slot, in: fleet) }
         guard table.restore(outage) else { return false }
         if let root = outage.root(in: fleet), fleet.onsets[root] != nil { recent.insert(root) }
         return true
@@ -205,14 +205,28 @@ struct Outages: Sendable {
 
     private mutating func open(_ match: DomainSearch.Match, in fleet: Fleet, at now: Instant) {
         let cause = Cause.domain(fleet.domains[match.domain].key)
-        let nodes = match.nodes.filter { !fleet.isWaiting($0, at: now) }
+        var nodes = match.nodes.filter { !fleet.isWaiting($0, at: now) }
+        if cause == .domain(.fleet), hasLaterDeath(among: nodes, than: nodes.filter(contains), in: fleet) {
+            nodes.removeAll(where: contains)
+            guard nodes.count >= DomainSearch.minNodes else { return }
+        }
         guard !nodes.isEmpty else { return }
+        let newNodes = nodes.filter { !contains($0) }
         regroup(table.outages[cause]?.formerMembersOfDomain(in: fleet) ?? [], of: cause, in: fleet, at: now)
         open(cause, with: nodes, in: fleet, at: now)
         guard table.outages[cause]?.isPartial == false else { return }
         let others = table.outages.keys.filter { $0 != cause }
         let narrower = table.membersOfDomainOutages(others, in: fleet) { fleet[$0].domains.contains(match.domain) }
+        if cause == .domain(.fleet), hasLaterDeath(among: newNodes, than: narrower, in: fleet) { return }
         if table.outages[cause] != nil { add(narrower, to: cause, in: fleet, at: now) }
+    }
+
+    /// Whether one of the nodes has died after the page about some others, and shares no domain with them. It needs a page of its own.
+    private func hasLaterDeath(among nodes: [Slot], than paged: [Slot], in fleet: Fleet) -> Bool {
+        guard let opening = paged.compactMap({ fleet[clock: $0]?.openedAt }).min() else { return false }
+        let page = fleet.alerts.lastMoment.time(of: opening)
+        let domains = Set(paged.flatMap(fleet.narrowerDomains))
+        return nodes.contains { fleet.isLaterDeath($0, than: page, in: domains) }
     }
 
     /// Gives each of these nodes an outage that explains it, or else its own.
