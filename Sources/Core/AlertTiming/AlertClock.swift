@@ -10,8 +10,8 @@
 //
 // What a user must remember:
 //
-// > A node alerts 10 s after its suspicion, or after a minute of mere silence if its group has stalls. Flapping delays only the end
-// > of an alert.
+// > A node alerts 10 s after its suspicion, or after a minute of mere silence if its group has stalls. It alerts sooner if it flaps,
+// > and has been away for most of the time.
 //
 // The alternative is a wait that adapts to each node, as its timeout does. But stalls are too rare for one node to learn them from, and
 // a person could no longer predict a page. The nodes of a group run the same program, so one stored time for each group is enough.
@@ -46,6 +46,8 @@ package struct AlertClock: Hashable, Sendable {
         case justLearned
         /// The node is only silent, and nodes of its group come back from stalls.
         case stalls
+        /// The node flaps, and will have been away for most of the time.
+        case loop
         case probe
         /// Other nodes of its failure domain are still failing.
         case domain
@@ -58,6 +60,10 @@ package struct AlertClock: Hashable, Sendable {
     private var lastHeard: Instant
     /// The part of the node's earlier silences that it had not yet made up for when it was last heard.
     private var carriedSilence: Duration
+    /// When the first missing heartbeat was due, or when the suspicion began if that was earlier.
+    package private(set) var awaySince: Instant
+    /// Those before the present one. It is nil if the present one does not count, as for a job or in a pause.
+    private var earlierAbsences: RecentAbsences?
     private let isJob: Bool
 
     /// From when on more than silence speaks against the node. It is in the future while a closed connection has its grace.
@@ -77,9 +83,12 @@ package struct AlertClock: Hashable, Sendable {
     /// When the node was heard again. It is in the future while that is not certain yet.
     package private(set) var backAt: Instant?
 
-    /// - Parameter debt: That of the node's earlier silences.
+    /// - Parameters:
+    ///   - interval: The time between the node's heartbeats; nil if it is unknown.
+    ///   - debt: That of the node's earlier silences.
     package init(
-        began: Instant, knownAt: Instant, lastHeard: Instant, debt: SilenceDebt = .none, isJob: Bool = false
+        began: Instant, knownAt: Instant, lastHeard: Instant, interval: Duration? = nil, debt: SilenceDebt = .none,
+        isJob: Bool = false
     ) {
         assert(began <= knownAt, "an observer learns only of a suspicion that has begun")
         self.began = began
@@ -87,6 +96,8 @@ package struct AlertClock: Hashable, Sendable {
         self.lastHeard = min(lastHeard, began)
         self.isJob = isJob
         carriedSilence = debt.silence(at: self.lastHeard)
+        awaySince = min(began, interval.map { lastHeard + $0 } ?? began)
+        earlierAbsences = isJob ? nil : debt.absences
         if isJob { evidenceAt = self.lastHeard }
     }
 
@@ -103,8 +114,14 @@ package struct AlertClock: Hashable, Sendable {
     /// A notice from before the node's last heartbeat is about an earlier suspicion.
     package func isConcerned(byNoticeAt instant: Instant) -> Bool { instant >= lastHeard }
 
-    /// The node is paused, or this observer may be cut off.
+    /// The silence teaches nothing about the node's group, for example because this observer may be cut off.
     package mutating func noteUntypical() { isTypical = false }
+
+    /// An operator has planned the silence.
+    package mutating func notePause() {
+        isTypical = false
+        earlierAbsences = nil
+    }
 
     package mutating func noteMissedHeartbeat(dueAt instant: Instant) { missedAt = instant }
 
@@ -133,7 +150,12 @@ package struct AlertClock: Hashable, Sendable {
     /// The node has failed again before its alert was over.
     /// - Parameter next: The clock that the new suspicion would have got; nil if the return has only turned out to be wrong.
     package mutating func noteRelapse(as next: AlertClock? = nil) {
-        if let next { (lastHeard, carriedSilence) = (next.lastHeard, next.carriedSilence) }
+        if let next {
+            lastHeard = next.lastHeard
+            carriedSilence = next.carriedSilence
+            awaySince = next.awaySince
+            earlierAbsences = next.earlierAbsences
+        }
         if let restart = restartedAt.take() { noteEvidence(at: restart) }
         backAt = nil
     }
@@ -153,6 +175,7 @@ package struct AlertClock: Hashable, Sendable {
     /// When the suspicion has lasted long enough to be worth an alert.
     package func lasted(_ rules: AlertRules) -> Wait {
         var due = Wait(until: began + rules.wait, rules.isStated ? .stated : .usual)
+        if let down = downInLoop(rules), down < due.until { due = Wait(until: down, .loop) }
         due.extend(to: nextChance.map { $0 + AlertWaits.usual }, .nextChance)
         return due
     }
@@ -162,10 +185,16 @@ package struct AlertClock: Hashable, Sendable {
         var due = lasted(rules)
         // Each event needs a moment to arrive, which is not worth a word.
         let isLate = knownAt - began > .seconds(1)
-        due.extend(to: knownAt + min(rules.wait, AlertWaits.usual), isLate ? .justLearned : due.reason)
-        if rules.hasStalls, !rules.isStated { due.extend(to: endOfMinute, .stalls) }
-        assert(due.until >= began + rules.wait, "nothing shortens a wait")
+        let least = isLate || due.reason != .loop ? AlertWaits.usual : AlertWaits.leastInLoop
+        due.extend(to: knownAt + min(rules.wait, least), isLate ? .justLearned : due.reason)
+        if rules.hasStalls, !rules.isStated { due.extend(to: min(endOfMinute, downInLoop(rules) ?? .never), .stalls) }
+        assert(due.until >= min(began + rules.wait, downInLoop(rules) ?? .never), "only a loop shortens a wait")
         return due
+    }
+
+    /// When the node will have been away for most of the time; nil if it does not flap.
+    private func downInLoop(_ rules: AlertRules) -> Instant? {
+        earlierAbsences?.downAt(ifAwaySince: awaySince, wait: rules.wait).map { max($0, began) }
     }
 
     /// The last result of a probe may be a whole period old when an alert falls due. If the next result is a success, the alert would
@@ -191,23 +220,35 @@ package struct AlertClock: Hashable, Sendable {
 
     // MARK: After the return
 
-    /// Whether a crash or a bad run has outlasted its wait. It then alerts although the node is back.
+    /// Whether a crash, a bad run, or a loop has outlasted its wait. It then alerts although the node is back.
     package func provesFailure(_ rules: AlertRules) -> Bool {
+        if provesLoop(rules) { return true }
         guard let backAt, isJob || restartedAt != nil else { return false }
         return min(backAt, restartedAt ?? .never) >= lasted(rules).until
+    }
+
+    private func provesLoop(_ rules: AlertRules) -> Bool {
+        guard let backAt, let down = downInLoop(rules) else { return false }
+        return backAt >= max(down, lasted(rules).until)
     }
 
     package var hasRestarted: Bool { restartedAt != nil }
 
     /// Whether the alert was needless: it has come or would have, and the same process was back by itself within the minute.
     package func isStall(_ rules: AlertRules) -> Bool {
-        guard let backAt, isTypical, backAt <= endOfMinute, restartedAt == nil else { return false }
+        guard let backAt, isTypical, backAt <= endOfMinute, restartedAt == nil, !provesLoop(rules) else { return false }
         return openedAt != nil || backAt >= opening(rules.withoutStalls).until
     }
 
     /// What the node carries into its next silence. Nil until it is back.
     package var debt: SilenceDebt? {
-        backAt.map { SilenceDebt(silence: $0 - lastHeard + carriedSilence, endedAt: $0) }
+        guard let backAt else { return nil }
+        var debt = SilenceDebt(silence: backAt - lastHeard + carriedSilence, endedAt: backAt)
+        if let earlierAbsences {
+            debt.absences = earlierAbsences
+            debt.absences.add(from: awaySince, to: backAt)
+        }
+        return debt
     }
 
     /// When the alert ends; nil until the node is back.
@@ -226,6 +267,7 @@ package struct AlertClock: Hashable, Sendable {
 package struct SilenceDebt: Hashable, Sendable {
     /// When the node will have made up for its silences.
     private let paidAt: Instant
+    package var absences = RecentAbsences()
 
     package static let none = SilenceDebt(silence: .zero, endedAt: .earliest)
 

@@ -7,6 +7,8 @@ package struct AlertWaits: Hashable, Sendable {
 
     /// The wait of a suspicion if nothing else is stated or learned.
     package static let usual = Duration.seconds(10)
+    /// The alert of a loop waits at least this long, so that the nodes of a rack share one. It opens even if they are back by then.
+    static let leastInLoop = Duration.seconds(3)
     /// A longer silence is an outage, even if the node comes back from it.
     package static let longestStall = Duration.seconds(60)
     /// For how long one stall lengthens the waits of its group.

@@ -40,6 +40,7 @@ package enum SuspicionChange: Hashable, Sendable {
         let isJob: Bool
         let wasHeld: Bool
         let silence: Double
+        let interval: Double?
         let timeout: Double?
         let graceLeft: Double?
     }
@@ -51,7 +52,8 @@ package enum SuspicionChange: Hashable, Sendable {
         if transition.to == .suspected {
             let facts = Suspecting(
                 cause: evidence.cause?.rawValue, isJob: transition.run != nil, wasHeld: evidence.hold != nil,
-                silence: evidence.silence.seconds, timeout: evidence.timeout?.seconds,
+                silence: evidence.silence.seconds, interval: evidence.expected?.seconds,
+                timeout: evidence.timeout?.seconds,
                 graceLeft: evidence.graceLeft?.seconds)
             self.init(suspecting: sender, facts)
         } else {
@@ -68,7 +70,7 @@ package enum SuspicionChange: Hashable, Sendable {
         if message.to == .suspected {
             let facts = Suspecting(
                 cause: message.cause, isJob: message.isJob, wasHeld: message.hold != nil,
-                silence: message.silenceSeconds, timeout: message.threshold.seconds,
+                silence: message.silenceSeconds, interval: message.expectedSeconds, timeout: message.threshold.seconds,
                 graceLeft: message.graceSeconds)
             self.init(suspecting: sender, facts)
         } else {
@@ -103,7 +105,8 @@ package enum SuspicionChange: Hashable, Sendable {
         guard facts.cause != Evidence.Cause.restored.rawValue else { return nil }
         let isByTimeout = facts.cause == nil || facts.cause == Evidence.Cause.timeout.rawValue
         let timeout = facts.wasHeld ? facts.silence : facts.timeout
-        var grounds = SuspicionGrounds(silence: Self.nanoseconds(facts.silence))
+        var grounds = SuspicionGrounds(
+            silence: Self.nanoseconds(facts.silence), interval: facts.interval.map(Self.nanoseconds))
         if !isByTimeout || facts.isJob { grounds.noteEvidence(atSilence: 0) }
         if let grace = facts.graceLeft { grounds.noteEvidence(atSilence: grounds.silence + Self.nanoseconds(grace)) }
         self = .began(sender, timeout: isByTimeout ? timeout.map { Float(Self.bounded($0)) } : nil, grounds)

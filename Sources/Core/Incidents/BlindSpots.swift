@@ -17,13 +17,16 @@ struct BlindSpots: Sendable {
     private var timers = Timers<Subject>()
     /// The groups that are held only behind a carrier. They share the incident of all groups, because they have one cause.
     private var heldCarriers: [String: String] = [:]
+    /// By the group of each hold, what has fallen silent. A nil key stands for all groups.
+    private var heldSources: [String?: HoldLoops.Source] = [:]
+    var loops = HoldLoops()
     var after: Duration
     /// The groups that the observer's cluster holds. A nil element stands for all groups. Without a list, each hold is reported.
     var holdsOfCluster: [String?]?
 
     init(after: Duration) { self.after = after }
 
-    var nextDeadline: Instant? { timers.next }
+    var nextDeadline: Instant? { earliest(timers.next, loops.nextDeadline) }
 
     /// Whether the observer would learn of a node that is heard now. Only trouble with its source or its loop prevents that.
     var canHear: Bool {
@@ -39,13 +42,17 @@ struct BlindSpots: Sendable {
         guard let summary = sentence?.cut(to: 1000) else {
             return end(subject, Finding.End(reason: .recovered, summary: rule.end(detail)), at: now)
         }
+        begin(subject, summary, at: now)
+    }
+
+    private mutating func begin(_ subject: Subject, _ summary: String, at now: Instant) {
         if let spot = spots[subject] {
             guard spot.summary != summary || spot.end != nil else { return }
             spots[subject]?.summary = summary
             spots[subject]?.end = nil
             timers[subject] = max(now, spot.due)
         } else if spots.count < IncidentBook.maxOpen {
-            spots[subject] = Spot(summary: summary, since: now, due: now + rule.wait.length(after: after))
+            spots[subject] = Spot(summary: summary, since: now, due: now + subject.rule.wait.length(after: after))
             timers[subject] = spots[subject]?.due
         }
     }
@@ -56,13 +63,16 @@ struct BlindSpots: Sendable {
             heldCarriers[group] = notice.carrier
         }
         switch notice.meaning {
-        case .hold(.begins): beginHold(of: notice.group, at: now)
+        case .hold(.begins): beginHold(of: notice.group, after: Duration(bounding: notice.silenceSeconds), at: now)
         case .hold(.expired):
+            endAbsence(of: notice.group, hasExpired: true, at: now)
             // It ends when the incident of its nodes is open.
             let summary = "The nodes that are still silent now count as down"
             let subject = Subject(holdOf: endHold(of: notice.group))
             end(subject, Finding.End(reason: .merged, summary: summary), at: now, delay: after + IncidentTiming.grace)
-        case .hold(.released): set(.hold, about: endHold(of: notice.group), nil, at: now)
+        case .hold(.released):
+            endAbsence(of: notice.group, at: now)
+            set(.hold, about: endHold(of: notice.group), nil, at: now)
         case .overloaded: set(.overload, Self.overloadSummary, at: now)
         case .caughtUp: set(.overload, nil, at: now)
         case .stateStoreLost:
@@ -99,13 +109,25 @@ struct BlindSpots: Sendable {
     }
 
     /// A hold that the cluster does not confirm most likely means that this detector is cut off.
-    private mutating func beginHold(of group: String?, at now: Instant) {
+    /// - Parameter silence: For how long its nodes have been silent, as far as that is known.
+    private mutating func beginHold(of group: String?, after silence: Duration = .zero, at now: Instant) {
         if let holdsOfCluster, !holdsOfCluster.contains(where: { $0 == nil || group == nil || $0 == group }) { return }
-        if let carrier = group.flatMap({ heldCarriers[$0] }) {
+        let carrier = group.flatMap { heldCarriers[$0] }
+        if heldSources[group] == nil, heldSources.count < IncidentBook.maxOpen {
+            let source = carrier.map(HoldLoops.Source.carrier) ?? .group(group)
+            heldSources[group] = source
+            loops.begin(source, awaySince: now - silence, at: now)
+        }
+        if let carrier {
             return set(.hold, "The \(carrier) is silent: the nodes behind it are down or cut off", at: now)
         }
         let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"
         set(.hold, about: group, "\(nodes) fell silent at once: they are down, or cut off from the detector", at: now)
+    }
+
+    private mutating func endAbsence(of group: String?, hasExpired: Bool = false, at now: Instant) {
+        guard let source = heldSources.removeValue(forKey: group), !heldSources.values.contains(source) else { return }
+        loops.end(source, hasExpired: hasExpired, wait: after, at: now)
     }
 
     /// Returns the group in whose incident the hold was told; nil stands for all groups.
@@ -115,6 +137,9 @@ struct BlindSpots: Sendable {
 
     /// - Parameter held: The holds that last; nil stands for all groups.
     private mutating func endHolds(except held: [String?], at now: Instant) {
+        for group in heldSources.keys.sorted(by: { $0 ?? "" < $1 ?? "" }) where !held.contains(group) {
+            endAbsence(of: group, at: now)
+        }
         heldCarriers = heldCarriers.filter { held.contains($0.key) }
         let groups = held.map { $0.flatMap { heldCarriers[$0] == nil ? $0 : nil } }
         let holds = spots.keys.filter(\.isHold)
@@ -133,7 +158,26 @@ struct BlindSpots: Sendable {
     // MARK: Findings
 
     /// A subject about which there is something new to say.
-    mutating func popChanged(at now: Instant) -> Subject? { timers.popDue(at: now) }
+    mutating func popChanged(at now: Instant) -> Subject? {
+        while let (source, state) = loops.popChanged(wait: after, at: now) {
+            show(.holdLoop, of: source, state, isOpen: state == .down, at: now)
+            show(.repeatedHolds, of: source, state, isOpen: state == .unstable, at: now)
+        }
+        return timers.popDue(at: now)
+    }
+
+    private mutating func show(
+        _ kind: HealthIssue.Kind, of source: HoldLoops.Source, _ state: HoldLoops.State, isOpen: Bool, at now: Instant
+    ) {
+        guard let rule = kind.rule.incident else { return }
+        let subject = Subject(rule, about: source.name, isGroup: source.group != nil)
+        if isOpen { return begin(subject, source.summary(of: state), at: now) }
+        let finding =
+            state == .down || loops.loops[source]?.hasPassedToNodes == true
+            ? Finding.End(reason: .merged, summary: "The nodes that are still in trouble have incidents of their own")
+            : Finding.End(reason: .recovered, summary: rule.end(source.name))
+        end(subject, finding, at: now)
+    }
 
     /// Nil if the observer has no such trouble, or not for long enough.
     mutating func finding(about subject: Subject, in fleet: Fleet, at moment: Moment) -> Finding? {
@@ -145,12 +189,14 @@ struct BlindSpots: Sendable {
         guard moment.now >= spot.due else { return nil }
         let began = moment.time(of: spot.since)
         var trouble = Finding.Trouble(summary: spot.summary, began: began, origin: (subject.name, began))
-        trouble.isSilenced = subject.isHold && fleet.hasMostlyPausedAlerts(in: subject.group)
+        trouble.isSilenced = subject.isAboutHolds && fleet.hasMostlyPausedAlerts(in: subject.group)
         return .trouble(trouble)
     }
 
     /// The pauses of alerts have changed, and those may silence a hold.
     mutating func reviewHolds(at now: Instant) {
-        for (subject, spot) in spots where subject.isHold && spot.end == nil { timers[subject] = max(now, spot.due) }
+        for (subject, spot) in spots where subject.isAboutHolds && spot.end == nil {
+            timers[subject] = max(now, spot.due)
+        }
     }
 }

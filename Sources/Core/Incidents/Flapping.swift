@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiAlertTiming
 
 /// The one definition of flapping: something fails five times, each time within five minutes of its last recovery. A node also
 /// flaps from its fourth alert on, because its warning may be one more page.
@@ -7,12 +8,12 @@ import PhiAccrual
 /// pages at most five times. If it then fails within those five minutes, it is still flapping and must be steady for three times
 /// as long, so it can page only a few times more.
 struct Flapping: Hashable, Sendable {
-    static let minFailures = 5
+    static let minFailures = RecentAbsences.countOfLoop
     private static let minAlerts = 4
     private static let minEarlyDeaths = 2
     private static let shortLife = Duration.seconds(30)
     /// The bounds of `steadyTime`. A recovery that outlasts the upper bound ends the series of failures.
-    static let steadyTimes = Duration.seconds(60)...Duration.seconds(300)
+    static let steadyTimes = Duration.seconds(60)...RecentAbsences.longestBreak
 
     private(set) var failures = 0
     private var alerts = 0
@@ -36,6 +37,15 @@ struct Flapping: Hashable, Sendable {
         self.failures = failures
         self.longestPhase = min(longestPhase, Self.steadyTimes.upperBound)
         self.isFailing = isFailing
+    }
+
+    /// Continues the series of an earlier run that had these absences.
+    init(_ absences: RecentAbsences, at now: Instant) {
+        self.init(at: absences.ended.first?.lowerBound ?? now)
+        for absence in absences.ended {
+            fail(at: absence.lowerBound)
+            recover(at: absence.upperBound)
+        }
     }
 
     /// How long it must stay up, or stay down, until it no longer counts as flapping.
@@ -82,7 +92,7 @@ struct Flapping: Hashable, Sendable {
     private mutating func change(toFailing isFailing: Bool, at now: Instant) {
         // The series may begin with a long outage, which says nothing about the pace of the flapping.
         if failures > 1 { longestPhase = max(longestPhase, min(now - lastChange, Self.steadyTimes.upperBound)) }
-        lastChange = now
+        lastChange = max(lastChange, now)
         self.isFailing = isFailing
     }
 }

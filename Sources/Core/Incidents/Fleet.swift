@@ -36,6 +36,8 @@ struct Fleet: Sendable {
         var isAbsent = false
         /// `Fleet` derives this from its `alertPauses`.
         fileprivate(set) var hasPausedAlerts = false
+        /// Whether its present verdict has ended a goodbye.
+        var followsGoodbye = false
         /// Whether it came back during its present absence.
         var isBackInPause = false
         /// The process that was last suspected.
@@ -59,6 +61,8 @@ struct Fleet: Sendable {
         var isTrusted: Bool { verdict == .trusted || verdict == .learning }
         var isHeard: Bool { isTrusted && !isSuspected }
         var isDown: Bool { phase != .up }
+        /// Whether its last goodbye was a stop, and it is not back, or is still down because of that.
+        var isStopped: Bool { cause?.isStop == true }
         /// Whether no one is paged for it.
         var isPaused: Bool { isAbsent || hasPausedAlerts }
 
@@ -101,6 +105,7 @@ struct Fleet: Sendable {
     /// Only jobs that are down have an entry.
     var failedRuns: [Slot: FailedRun] = [:]
     var hosts = HostLines()
+    var stops = Stops()
     /// When each node was last paused or resumed.
     var resumptions: [Slot: Instant] = [:]
     private var nodes: [Node] = []
@@ -111,8 +116,6 @@ struct Fleet: Sendable {
     private var carried: [String: Set<Slot>] = [:]
     /// The carriers that the detector finds silent, by their descriptions. Only these are domains.
     private var silentCarriers: [String: Carrier] = [:]
-    /// The targets for which a prober has said goodbye because it stopped.
-    private(set) var unprobed: Set<Slot> = []
     /// The labels that may form a domain; nil: all.
     private var domainNames: [String]?
 
@@ -232,6 +235,7 @@ struct Fleet: Sendable {
         slots[identity] = nil
         flapping[slot] = nil
         resumptions[slot] = nil
+        stops.remove(slot, of: identity.group)
         alerts.forget(slot)
         forgetFailure(of: slot)
         nodes[Int(slot)] = Node(identity)
@@ -243,7 +247,8 @@ struct Fleet: Sendable {
         let node = self[slot]
         hosts.note(suspicion, of: slot)
         if !node.isSuspected {
-            let hasFirstVerdict = node.isHeard && flapping[slot] == nil && node.cause != .restored
+            let hasFirstVerdict =
+                node.isHeard && (flapping[slot] == nil || node.followsGoodbye) && node.cause != .restored
             onsets[slot] = Onset(suspicion, start: hasFirstVerdict ? node.since : nil)
         }
         guard var run = FailedRun(suspicion) else { return }
@@ -276,9 +281,6 @@ struct Fleet: Sendable {
         } else if node.isPaused {
             groups[node.identity.group]?.excused += sign
         }
-        if node.verdict == .left, node.cause == .proberStopped {
-            if sign > 0 { unprobed.insert(slot) } else { unprobed.remove(slot) }
-        }
         if let carrier = node.carrier {
             if sign > 0 { carried[carrier, default: []].insert(slot) } else { carried[carrier]?.remove(slot) }
             if carried[carrier]?.isEmpty == true { carried[carrier] = nil }
@@ -296,6 +298,7 @@ extension Fleet.Node {
         let staysSuspected = isSuspected && isSuspicion
         if verdict == .new, new.isTrust { appeared = new.since }
         if !isDown { since = new.since }
+        followsGoodbye = verdict == .left || followsGoodbye && isHeard
         if !isDown || isSuspicion && !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
         if !staysSuspected { carrier = isSuspicion ? new.carrier : nil }
         if !new.isTrust { failure = staysSuspected ? failure ?? new.failure : new.failure }

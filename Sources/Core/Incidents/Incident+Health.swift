@@ -51,6 +51,10 @@ extension Subject {
     /// - Precondition: It is the subject of an incident about the observer.
     var rule: IncidentRule { IncidentRule(ofSubject: name) }
     var isHold: Bool { self == Subject(holdOf: group) }
+    /// Whether it is about one hold, or about a series of them.
+    var isAboutHolds: Bool {
+        [HealthIssue.Kind.hold, .holdLoop, .repeatedHolds].contains { $0.rule.incident?.name == rule.name }
+    }
 }
 
 extension HealthIssue {

@@ -18,8 +18,10 @@ package struct IncidentSettings: Hashable, Sendable {
     package var level: String?
     /// Names of the labels that may form a domain; nil: all. Groups always may.
     package var domains: [String]?
-    /// By name of a group, how many of its nodes must be trusted.
+    /// By name of a group, how many of its nodes must be trusted. A group without an entry must not lose its last node to a stop.
     package var minTrusted: [String: Int] = [:]
+    /// False if the observer has only a share of each group, and so cannot tell whether one has a living node.
+    package var seesWholeGroups = true
     /// The name of the installation in the keys of its alerts; nil: one that Phi chooses.
     package var scope: String?
 
@@ -32,5 +34,8 @@ package struct IncidentSettings: Hashable, Sendable {
     }
     package func after(for node: NodeIdentity) -> Duration { waits.stated(for: node) ?? AlertWaits.usual }
     func after(inGroup group: String) -> Duration { waits.stated(inGroup: group) ?? AlertWaits.usual }
+    /// Whether any group needs some number of nodes.
+    package var hasMinimums: Bool { minTrusted.values.contains { $0 > 0 } }
+    func mayBeStopped(_ group: String) -> Bool { minTrusted[group] == 0 }
     func isReplaceable(_ node: NodeIdentity) -> Bool { members[node.group] == .replaceable }
 }

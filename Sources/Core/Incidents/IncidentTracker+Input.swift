@@ -21,7 +21,9 @@ extension IncidentTracker {
         /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.
         /// Apply it after the first snapshot too.
         case droppedNodes([DroppedNode], Timestamp)
-        /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
+        /// Whether the detector has neither heard nor suspected some node of its last run.
+        case awaitsRestoredNodes(Bool)
+        /// By group, the number of living nodes that the feed does not show: those that are learning, or a gossip agent itself.
         case learningNodes([String: Int])
         /// What another observer of the same verdicts has `savedForOthers`, and the present time. Its stalls always count. Its
         /// incidents count only before the first snapshot, which would give one incident for nodes that have failed at different times.

@@ -1,5 +1,4 @@
 import PhiAccrual
-import PhiBinaryCoding
 import PhiRequests
 
 /// Turns verdicts into incidents: one for each cause.
@@ -12,16 +11,17 @@ import PhiRequests
 package struct IncidentTracker: Sendable {
     package private(set) var settings: IncidentSettings
     /// The level whose verdicts count; nil before the first snapshot, also of an earlier run.
-    private var level: String?
+    var level: String?
     /// Nil until this run has a snapshot. Until then restored incidents stay as they are, and only blindness opens one.
     private var firstLevel: String?
     /// The time of the last event. A subscriber that was away asks for the events since then.
-    package private(set) var lastEventTime: Timestamp?
-    private var troubles: NodeTroubles
-    private var blindSpots: BlindSpots
-    private var book = IncidentBook()
+    package internal(set) var lastEventTime: Timestamp?
+    var troubles: NodeTroubles
+    var blindSpots: BlindSpots
+    var book = IncidentBook()
     /// Subjects whose finding is due although none of their nodes has changed.
     private var subjectsToExamine: Set<Subject> = []
+    package internal(set) var shortRuns: ShortRuns
     private var rest = DescriptionRest()
     private var lastInput = Instant(nanoseconds: .min)
 
@@ -30,6 +30,7 @@ package struct IncidentTracker: Sendable {
         self.settings = settings
         troubles = NodeTroubles(settings, at: Moment(now: now, time: time))
         blindSpots = BlindSpots(after: settings.after)
+        shortRuns = ShortRuns(at: now)
     }
 
     // MARK: Results
@@ -64,12 +65,8 @@ package struct IncidentTracker: Sendable {
     /// The dead nodes of replaceable groups that have a successor.
     package var replacedNodes: Set<NodeIdentity> { troubles.replacements.replaced.filter(settings.isReplaceable) }
 
-    /// The advice about groups that look replaceable, and about nodes that no one watches although they may still run.
-    package func issues(at time: Timestamp) -> [HealthIssue] {
-        var issues = adviceOnReplacements.map { HealthIssue(.replaceableGroup, $0) }
-        issues.add(.stoppedProber, troubles.fleet.warningOfStoppedProbers(at: time))
-        return issues
-    }
+    /// The advice about groups that look replaceable.
+    package var issues: [HealthIssue] { adviceOnReplacements.map { HealthIssue(.replaceableGroup, $0) } }
 
     private var adviceOnReplacements: [String] {
         let down = troubles.replacements.replaced.filter {
@@ -86,19 +83,30 @@ package struct IncidentTracker: Sendable {
     package var forecast: AlertForecast { AlertForecast(of: troubles.fleet, level: settings.level) }
     package var sizeOfForecast: Int { troubles.fleet.alerts.clocks.count + troubles.fleet.alerts.debts.count }
     package var stalls: GroupStalls { troubles.fleet.alerts.stalls }
-    /// Save the incidents whenever it changes.
-    package var unfinishedGrace: StartGrace? { hasSnapshot ? troubles.unfinishedGrace : troubles.fleet.alerts.grace }
+    var unfinishedGrace: StartGrace? { hasSnapshot ? troubles.unfinishedGrace : troubles.fleet.alerts.grace }
+
+    /// Stands for the excuses that a later run must not give again. Save the incidents whenever it changes.
+    package struct Excuses: Hashable, Sendable {
+        fileprivate let grace: StartGrace?
+        fileprivate let shortRuns: UInt8
+    }
+    package var excuses: Excuses { Excuses(grace: unfinishedGrace, shortRuns: shortRuns.count) }
+    /// Rises with each absence that ends. Save the incidents soon afterwards.
+    package var absenceRevision: Int { troubles.fleet.alerts.revision + blindSpots.loops.revision }
 
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
+    /// Whether a stop may still leave a group without a node.
+    package var awaitsStops: Bool { !troubles.fleet.stops.awaited.isEmpty }
     package var hasDroppedNodes: Bool { troubles.dropped.count > 0 }
     /// Rises whenever `droppedNodes` changes.
     package var droppedRevision: Int { troubles.droppedRevision }
 
-    /// The nodes that are down, and that the detector no longer watches, by name.
+    /// The nodes that are down or whose stop is awaited, and that the detector no longer watches, by name.
     package func droppedNodes(at now: Instant, time: Timestamp) -> [DroppedNode] {
         let moment = Moment(now: now, time: time)
-        let nodes = troubles.dropped.keys.compactMap { troubles[$0] }.filter(\.isSuspected).map { node in
+        let nodes = troubles.dropped.keys.compactMap { troubles[$0] }.filter { $0.isSuspected || $0.isStopped }.map {
+            node in
             DroppedNode(
                 node.identity, labels: node.labels, since: node.since,
                 pausedUntil: troubles.pauses.present(of: node.identity, at: moment)?.until)
@@ -108,7 +116,8 @@ package struct IncidentTracker: Sendable {
 
     /// When to call `advance` at the latest. It may have passed.
     package var nextDeadline: Instant? {
-        let ofObserver = earliest(blindSpots.nextDeadline, book.nextDeadline)
+        let ofObserver = earliest(
+            blindSpots.nextDeadline, book.nextDeadline, shortRuns.count > 0 ? shortRuns.longAt : nil)
         guard hasSnapshot else { return ofObserver }
         let ofReplacements = troubles.replacements.hasChanges ? lastInput : nil
         return earliest(ofObserver, ofReplacements, troubles.nextDeadline, nextFindings.map { max(lastInput, $0) })
@@ -132,6 +141,7 @@ package struct IncidentTracker: Sendable {
         if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
         let examinesNodes = hasSnapshot && now >= nextFindings ?? rest.end
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
+        if shortRuns.longAt != nil { followShortRuns(at: now) }
         while let subject = blindSpots.popChanged(at: now) {
             if let finding = blindSpots.finding(about: subject, in: troubles.fleet, at: moment) {
                 book.record(finding, about: subject, at: moment)
@@ -158,6 +168,12 @@ package struct IncidentTracker: Sendable {
             guard let finding = troubles.finding(about: subject, open: book[subject], at: moment) else { continue }
             book.record(troubles.addingPauses(to: finding, at: moment), about: subject, at: moment)
         }
+    }
+
+    private mutating func followShortRuns(at now: Instant) {
+        shortRuns.advance(to: now)
+        let summary = "The detector restarts again and again, and its runs are too short to suspect a dead node"
+        blindSpots.set(.restartLoop, shortRuns.isLoop ? summary : nil, at: now)
     }
 
     private mutating func followAlertPauses(at now: Instant) {
@@ -195,6 +211,7 @@ package struct IncidentTracker: Sendable {
             if troubles.fleet.alertPauses.replace(by: all, at: now) { followAlertPauses(at: now) }
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
+        case .awaitsRestoredNodes(let isAwaiting): shortRuns.note(awaitsNodes: isAwaiting)
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .incidentsOfOthers(let bytes, let time): adopt(bytes, at: Moment(now: now, time: time))
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
@@ -238,6 +255,7 @@ package struct IncidentTracker: Sendable {
         }
         for node in missing.sortedByName() { troubles.drop(node, at: now) }
         troubles.shortages.noteSnapshot(knownSince: troubles.fleet.alerts.snapshotKnownSince.take() ?? now)
+        troubles.fleet.stops.judgedUntil = .distantPast
         if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
         level = newLevel
         firstLevel = snapshot.firstLevel
@@ -272,6 +290,9 @@ package struct IncidentTracker: Sendable {
             let followsFirstLevel =
                 level != firstLevel && (verdict.countsAtFirstLevel || troubles[verdict.node]?.followsFirstLevel == true)
             guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
+            if verdict.verdict == .suspected, let held = blindSpots.loops.passAbsences(to: verdict, at: now) {
+                troubles.fleet.adopt(heldAbsences: held, of: verdict.node, at: now)
+            }
             if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
@@ -291,8 +312,10 @@ package struct IncidentTracker: Sendable {
             let end = moment.time(of: now + Duration(bounding: seconds ?? .infinity))
             troubles.pause(node, Incident.Pause(until: end, reason: notice.reason ?? ""), at: moment)
         case .resumed: troubles.resume(node, at: now)
-        case .restarted:
-            troubles.noteRestart(of: node, labels: notice.labels, at: Moment(now: now, time: notice.place.at))
+        case .restarted(let restart):
+            troubles.noteRestart(
+                of: node, labels: notice.labels, overdue: Duration(bounding: restart.overdueSeconds),
+                at: Moment(now: now, time: notice.place.at))
         case .probeFailed: troubles.noteFailedProbe(notice.reason, of: node, at: now)
         case .probesUnstable(let seconds):
             troubles.noteUnstableProbes(notice.reason, of: node, for: Duration(bounding: seconds), at: now)
@@ -334,84 +357,12 @@ package struct IncidentTracker: Sendable {
             event.place.at >= since
         else { return }
         switch event {
-        case .transition(let transition) where transition.to == .left: troubles.forget(node, .left, at: now)
+        case .transition(let transition) where transition.to == .left && troubles[node]?.isStopped != true:
+            troubles.forget(node, .left, at: now)
         case .transition(let transition) where transition.isForgottenByOperator:
             troubles.forget(node, at: now)
         case .notice(let notice) where notice.meaning == .forgotten: troubles.forget(node, at: now)
         default: break
-        }
-    }
-
-    // MARK: Restarts
-
-    /// The open incidents with their nodes, and the recently closed ones. A snapshot supplies the rest after a restart.
-    package func saved(at now: Instant, time: Timestamp) -> [UInt8] {
-        let moment = Moment(now: now, time: time)
-        let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
-        return SavedIncidents(
-            level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
-            replaced: troubles.savedReplacements, stalls: stalls.times, waiting: troubles.waiting(for: open, moment),
-            grace: unfinishedGrace
-        ).bytes
-    }
-
-    /// The open incidents about nodes, and the stalls. Each observer knows the pauses itself, and one that has ended must not silence an incident.
-    package func savedForOthers(at now: Instant, time: Timestamp) -> [UInt8] {
-        let open = book.open.filter { $0.kind != .blind }.map { incident in
-            var saved = SavedIncidents.Open(incident, in: book, troubles, at: Moment(now: now, time: time))
-            for index in saved.nodes.indices { saved.nodes[index].pause = nil }
-            return saved
-        }
-        return SavedIncidents(level: level, open: open, stalls: stalls.times).bytes
-    }
-
-    /// Its own incidents stay, because it may have sent alerts for them.
-    private mutating func adopt(_ bytes: [UInt8], at moment: Moment) {
-        guard let saved = try? SavedIncidents(bytes, at: moment.time) else { return }
-        troubles.fleet.alerts.stalls.adopt(saved.stalls, at: moment.time)
-        guard !hasSnapshot else { return }
-        for open in saved.open
-        where !book.knows(open.incident.id) && open.nodes.allSatisfy({ troubles[$0.verdict.node] == nil }) {
-            _ = restore(open, at: moment)
-        }
-    }
-
-    /// Continues the incidents of an earlier run, with their ids and beginnings. Apply a snapshot next.
-    package init(_ settings: IncidentSettings, restoring bytes: [UInt8], at now: Instant, time: Timestamp)
-        throws(CorruptData)
-    {
-        self.init(settings, at: now, time: time)
-        let saved = try SavedIncidents(bytes, at: time)
-        level = saved.level
-        lastEventTime = saved.lastEventTime
-        for incident in saved.closed { book.restore(closed: incident) }
-        for open in saved.open {
-            guard restore(open, at: Moment(now: now, time: time)) else {
-                throw CorruptData("two incidents in it have the same subject or node, or one has no valid subject")
-            }
-        }
-        troubles.restore(replaced: saved.replaced, at: now)
-        troubles.fleet.alerts.stalls.adopt(saved.stalls, at: time)
-        troubles.fleet.alerts.grace = saved.grace
-        troubles.removeFormerDuplicates()
-        troubles.restore(waiting: saved.waiting, at: Moment(now: now, time: time))
-    }
-
-    private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {
-        let incident = open.incident
-        let series = Flapping(failures: open.failures, longestPhase: open.longestPhase, isFailing: true, at: moment.now)
-        guard book.restore(open: incident, largest: open.largest ?? incident, flapping: series) else { return false }
-        switch incident.kind {
-        case .node, .domain:
-            return troubles.restore(outage: open, savedAt: lastEventTime ?? moment.time, at: moment)
-        case .unstable:
-            let members = open.nodes.map { troubles.restore($0, isDown: false, at: moment) }
-            troubles.restoreUnstableProbes(among: members, at: moment.now)
-            return troubles.unstable.restore(incident, members: members, in: troubles.fleet)
-        case .group: return Subject(of: incident) == Shortages.subject(of: incident.subject)
-        case .blind:
-            blindSpots.restore(incident, at: moment.now)
-            return true
         }
     }
 }

@@ -1,7 +1,7 @@
 import PhiAccrual
 import PhiAlertTiming
 
-// Nodes that fail again and again get a warning. Nothing here delays an alert.
+// Nodes that fail again and again get a warning, unless they are down. Nothing here delays an alert.
 
 extension NodeTroubles {
     mutating func countFailure(of slot: Slot, at now: Instant) {
@@ -16,7 +16,9 @@ extension NodeTroubles {
     }
 
     /// A node that is back before its timeout has failed too, unless its restart was planned.
-    mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], at moment: Moment) {
+    /// - Parameter overdue: For how long its next heartbeat had been overdue.
+    mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], overdue: Duration, at moment: Moment)
+    {
         guard let slot = fleet.slots[identity] else { return }
         let now = moment.now
         let instant = fleet.alerts.instant(of: moment.time, at: now)
@@ -33,11 +35,28 @@ extension NodeTroubles {
         if !wasSuspected {
             // This restart has reported no cause, and that of an earlier one would mislead.
             fleet.change(slot, at: now) { $0.failure = nil }
-            countFailure(of: slot, at: now)
-            fleet.flapping[slot]?.recover(at: now)
+            countFailure(of: slot, lasting: overdue, until: instant, at: moment)
         }
         if fleet.isFlapping(slot, at: now) { unstable.noteRestart(of: slot) }
-        if !node.isDown { warnIfFlapping(slot, at: now) }
+        if !fleet[slot].isDown { warnIfFlapping(slot, at: now) }
+    }
+
+    /// Counts an absence that was too short for a suspicion. If it shows that the node is down, it is treated as one.
+    private mutating func countFailure(of slot: Slot, lasting absence: Duration, until end: Instant, at moment: Moment)
+    {
+        let node = fleet[slot]
+        let wait = settings.after(for: node.identity)
+        let down = fleet.alerts.debts[slot]?.absences.downAt(ifAwaySince: end - absence, wait: wait)
+        guard node.isHeard, !node.isDown, !node.isJob, down ?? .never <= end else {
+            countFailure(of: slot, at: moment.now)
+            fleet.flapping[slot]?.recover(at: moment.now)
+            return fleet.alerts.noteAbsence(of: slot, from: end - absence, to: end)
+        }
+        var verdict = NodeVerdict(node.identity, .suspected, since: moment.time, labels: node.labels)
+        verdict.grounds = SuspicionGrounds(conclusiveAfter: absence)
+        set(verdict, followsFirstLevel: false, at: moment.now)
+        verdict.verdict = node.verdict
+        set(verdict, followsFirstLevel: false, at: moment.now)
     }
 
     /// The detector will not trust the node for a while. The notice may come before or after its suspicion.
@@ -75,8 +94,6 @@ extension NodeTroubles {
         suspicion.silence = silence
         suspicion.lastHeard = time.earlier(by: silence)
         if silence > .zero { suspicion.grounds = SuspicionGrounds(silence: silence.nanoseconds) }
-        let isDropped = dropped[identity] != nil
-        set(suspicion, followsFirstLevel: node.followsFirstLevel, at: now)
-        if isDropped { drop(identity, at: now) }
+        suspect(by: suspicion, followsFirstLevel: node.followsFirstLevel, at: now)
     }
 }

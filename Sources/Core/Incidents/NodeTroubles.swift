@@ -48,16 +48,20 @@ struct NodeTroubles: Sendable {
             shortages.nextDeadline, fleet.alertPauses.nextEnd, fleet.hosts.due)
     }
 
+    var stopRules: StopRules { StopRules(settings: settings) }
+
     subscript(identity: NodeIdentity) -> Fleet.Node? { fleet.slots[identity].map { fleet[$0] } }
 
     mutating func change(_ settings: IncidentSettings, at now: Instant) {
         self.settings = settings
         fleet.change(domainNames: settings.domains)
         fleet.alerts.waits = settings.waits
-        for slot in fleet.alerts.clocks.keys.sorted() { setTimer(of: slot, at: now) }
+        for slot in Set(fleet.alerts.clocks.keys).union(fleet.stops.starts.keys).sorted() {
+            setTimer(of: slot, at: now)
+        }
         outages.settings = settings
         outages.table.changed.formUnion(outages.table.outages.keys)
-        shortages.change(settings)
+        shortages.change(settings, in: fleet)
         for slot in replacements.replaced.filter(settings.isReplaceable).compactMap({ fleet.slots[$0] }).sorted() {
             retire(slot, at: now)
         }
@@ -95,7 +99,9 @@ struct NodeTroubles: Sendable {
             guard let cause = Outage.Cause(subject) else { return nil }
             return outages.finding(about: cause, since: open?.began, in: fleet, at: moment)
         case .unstable: return unstable.finding(about: subject, in: fleet, at: moment)
-        case .group: return shortages.finding(about: subject.name, hasIncident: open != nil, in: &fleet, at: moment)
+        case .group:
+            defer { for slot in exchange(&shortages.excused, with: []) { timers[slot] = moment.now } }
+            return shortages.finding(about: subject.name, hasIncident: open != nil, in: &fleet, at: moment)
         case .blind: return nil
         }
     }
@@ -107,6 +113,7 @@ struct NodeTroubles: Sendable {
         _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason = .recovered, at now: Instant
     ) {
         guard verdict.verdict != .new else { return }
+        let verdict = stopRules.suspicion(replacing: verdict, in: fleet, at: now) ?? verdict
         if settings.isReplaceable(verdict.node) { replacements.recall(verdict, at: now) }
         if replacements.replaced.contains(verdict.node) {
             if verdict.verdict == .suspected, settings.isReplaceable(verdict.node) { return }
@@ -124,6 +131,7 @@ struct NodeTroubles: Sendable {
             if !before.isDown { outages.noteSuspicion(of: slot) }
         }
         let reason = verdict.isRetraction ? .reconfigured : endReason
+        let awaySince = before.isSuspected ? fleet[clock: slot]?.awaySince : nil
         if verdict.verdict == .left, before.isDown { endTrouble(of: slot, .left, at: now) }
         fleet.change(slot, at: now) { node in
             node.adopt(verdict)
@@ -141,10 +149,29 @@ struct NodeTroubles: Sendable {
         if fleet[slot].isHeard, !before.isHeard || before.labels != fleet[slot].labels {
             outages.noteNewcomer(slot, in: fleet)
         }
-        if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
+        if stopRules.counts(verdict) {
+            stopRules.begin(verdict, of: slot, before: before, awaySince: awaySince, in: &fleet, at: now)
+        } else {
+            endStop(of: slot, by: verdict, at: now)
+        }
         noteChange(of: slot, at: now)
         // The warning about a trust that was withheld may be over.
         if before.heardUntil != nil { timers[slot] = now }
+    }
+
+    private mutating func endStop(of slot: Slot, by verdict: NodeVerdict, at now: Instant) {
+        if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
+        if stopRules.end(stopOf: slot, by: verdict, in: &fleet, at: now) {
+            if fleet.isFlapping(slot, at: now) { unstable.noteRestart(of: slot) }
+            warnIfFlapping(slot, at: now)
+        }
+    }
+
+    /// Suspects a node without a verdict of its detector.
+    mutating func suspect(by suspicion: NodeVerdict, followsFirstLevel: Bool = false, at now: Instant) {
+        let isDropped = dropped[suspicion.node] != nil
+        set(suspicion, followsFirstLevel: followsFirstLevel, at: now)
+        if isDropped { drop(suspicion.node, at: now) }
     }
 
     private mutating func follow(forgetting verdict: NodeVerdict, at now: Instant) {
@@ -193,14 +220,15 @@ struct NodeTroubles: Sendable {
         setTimer(of: slot, at: now)
         outages.noteChange(of: slot)
         unstable.noteChange(of: slot)
-        shortages.noteChange(in: fleet[slot].identity.group)
+        shortages.noteChange(in: fleet[slot].identity.group, of: fleet)
     }
 
     /// The detector no longer watches a node, and no operator asked for that.
     mutating func drop(_ identity: NodeIdentity, at now: Instant) {
         guard dropped[identity] == nil else { return }
         let timeToRejoin = timeToRejoin(identity)
-        guard let slot = fleet.slots[identity], fleet[slot].isDown || unstable.contains(slot) || timeToRejoin != nil
+        guard let slot = fleet.slots[identity],
+            fleet[slot].isDown || unstable.contains(slot) || fleet.awaitsStop(of: slot) || timeToRejoin != nil
         else { return forget(identity, at: now) }
         noteWatched(identity)
         if fleet[slot].isSuspected { fleet[clock: slot]?.noteRelapse() }
@@ -215,7 +243,9 @@ struct NodeTroubles: Sendable {
     mutating func forgetIfOnlyDropped(_ slot: Slot, at now: Instant) {
         let identity = fleet[slot].identity
         guard dropped.count > 0, dropped[identity] != nil, rejoinTimers[identity] == nil else { return }
-        if !fleet[slot].isDown, !fleet.isFlapping(slot, at: now) { forget(identity, at: now) }
+        if !fleet[slot].isDown, !fleet.isFlapping(slot, at: now), !fleet.awaitsStop(of: slot) {
+            forget(identity, at: now)
+        }
     }
 
     /// Counts a node as down that no detector watches.
@@ -238,7 +268,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         outages.clear(slot, reason, heardAt: now, in: &fleet, at: now)
         unstable.remove(slot, reason, in: fleet)
-        shortages.noteChange(in: identity.group)
+        shortages.noteChange(in: identity.group, of: fleet)
         timers[slot] = nil
         fleet.remove(slot)
     }
@@ -248,6 +278,10 @@ struct NodeTroubles: Sendable {
         if let successor = pair.successor, var series = fleet.flapping[pair.dead] {
             series.recover(at: now)
             fleet.flapping[successor] = series
+            if var clock = fleet[clock: pair.dead] {
+                clock.noteReturn(at: fleet.alerts.instant(of: fleet[successor].appeared, at: now))
+                fleet.alerts.adopt(clock.debt?.absences ?? RecentAbsences(), for: successor)
+            }
             if series.isFlapping(at: now), !outages.contains(successor) {
                 unstable.insertSuccessor(successor, in: fleet)
             }
@@ -305,7 +339,7 @@ struct NodeTroubles: Sendable {
     }
 
     mutating func pause(_ identity: NodeIdentity, _ pause: Incident.Pause, at moment: Moment) {
-        if let slot = fleet.slots[identity] { fleet[clock: slot]?.noteUntypical() }
+        if let slot = fleet.slots[identity] { fleet[clock: slot]?.notePause() }
         if pauses.set(pause, of: identity, at: moment) { notePause(of: identity, at: moment.now) }
     }
 

@@ -23,6 +23,8 @@ package struct NodeVerdict: Hashable, Sendable {
     package var interval = Duration.zero
     /// Zero if it is unknown.
     package var timeout = Duration.zero
+    /// Of a stop: the time within which the node, or another one of its group, should be there again; nil if there is no limit.
+    var timeToReturn: Duration?
     /// Nil unless the node is a job.
     package var run: TransitionMessage.Run?
     /// How long after the run that it is about a verdict on a job has come. A cluster may get the pings only when etcd is back.
@@ -48,6 +50,7 @@ package struct NodeVerdict: Hashable, Sendable {
     /// Whether a new setting has ended the suspicion.
     var isRetraction: Bool { cause == Evidence.Cause.reconfigured.rawValue }
     var isTrust: Bool { verdict == .trusted || verdict == .learning }
+    var isStop: Bool { verdict == .left && cause.flatMap(Evidence.Cause.init)?.isStop == true }
 
     /// Whether a job's success has caused the verdict. A restore or a late vote may instead repeat an old one.
     var followsSuccess: Bool {
@@ -85,6 +88,7 @@ package struct NodeVerdict: Hashable, Sendable {
         self.held = held
         if case .began(_, _, let stated) = SuspicionChange(transition) { grounds = stated }
         if verdict == .suspected, transition.graceSeconds == 0 { cause = Evidence.Cause.connectionClosed.rawValue }
+        if isStop { timeToReturn = transition.graceSeconds.map(Duration.init(bounding:)) }
         sender = SuspicionChange.Sender(incarnation: transition.incarnation, life: transition.life, missing: 0)
         isLocal = transition.scope == .local
         guard transition.isJob || transition.run != nil else { return }

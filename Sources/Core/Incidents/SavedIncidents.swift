@@ -3,7 +3,7 @@ import PhiBinaryCoding
 
 /// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 6.
 ///
-/// Version 6 only adds `waiting` and `grace`. Without them, it writes version 5, which the older detectors of a cluster can read too.
+/// Version 6 only adds the fields from `waiting` on. Without them, it writes version 5, which the older detectors of a cluster can read too.
 struct SavedIncidents {
     private static let version: UInt8 = 6
     private static let savedLosses: [Incident.EndReason] = [.merged, .forgotten, .recovered, .left]
@@ -42,13 +42,16 @@ struct SavedIncidents {
     var replaced: [String] = []
     /// By group, when a node last came back from a stall.
     var stalls: [String: Timestamp] = [:]
-    /// The dead nodes that the detector has dropped before their alert was due.
+    /// The dead nodes that the detector has dropped before their alert was due, and the awaited stops.
     var waiting: [Node] = []
     var grace: StartGrace?
+    var loops = SavedLoops()
+    /// The `count` of `ShortRuns`.
+    var shortRuns: UInt8 = 0
 
     var bytes: [UInt8] {
         var writer = BinaryWriter()
-        let needsVersion6 = !waiting.isEmpty || grace != nil
+        let needsVersion6 = !waiting.isEmpty || grace != nil || !loops.isEmpty || shortRuns > 0
         writer.write(needsVersion6 ? Self.version : 5)
         writer.write(level) { $0.write($1) }
         writer.write(lastEventTime?.unixNanoseconds)
@@ -76,6 +79,8 @@ struct SavedIncidents {
             $0.write($1.lastStart.unixNanoseconds)
             $0.write($1.restarts)
         }
+        writer.write(loops)
+        writer.write(shortRuns)
         return writer.bytes
     }
 }
@@ -123,6 +128,10 @@ extension SavedIncidents {
             let lastStart = Timestamp(unixNanoseconds: try reader.integer())
             grace = StartGrace(began: began, lastStart: lastStart, restarts: try reader.integer())
         }
+        if version > 5 {
+            loops = try SavedLoops(from: &reader)
+            shortRuns = try reader.integer()
+        }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }
 }
@@ -142,7 +151,8 @@ extension SavedIncidents.Open {
         hasLostCause = outage?.hasLostCause ?? false
         onset = outage?.onset
         isPartial = outage?.isPartial ?? false
-        nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map {
+        let stops = incident.kind == .group ? troubles.fleet.stops.awaited[incident.subject]?.keys.sorted() : nil
+        nodes = (outage?.members.sorted() ?? stops ?? troubles.unstable.members(of: subject)).map {
             troubles.saved($0, at: moment)
         }
     }
@@ -167,23 +177,44 @@ extension NodeTroubles {
         var verdict = NodeVerdict(
             node.identity, node.verdict, since: node.since, cause: node.cause?.rawValue, labels: node.labels)
         verdict.failure = node.failure
-        verdict.timeout = .nanoseconds(node.timeout)
+        // An awaited stop has its time to return in place of a timeout, and no other node of that cause has a timeout.
+        verdict.timeout = node.isStopped ? .zero : .nanoseconds(node.timeout)
+        if let deadline = fleet.stops.deadline(of: slot, in: node.identity.group) {
+            verdict.timeout = max(.nanoseconds(1), deadline - moment.instant(of: node.since))
+        }
         let series = fleet.flapping[slot]
         return SavedIncidents.Node(
             verdict: verdict, pause: pause(of: slot, at: moment), failures: series?.savedFailures ?? 0,
             longestPhase: series?.longestPhase ?? .zero, onset: fleet.onsets[slot], failedRun: fleet.failedRuns[slot])
     }
 
-    /// The dropped nodes that are down, and that none of these outages has.
+    /// The dropped nodes that are down, and the awaited stops, as far as none of these incidents has them.
     func waiting(for open: [SavedIncidents.Open], _ moment: Moment) -> [SavedIncidents.Node] {
-        guard dropped.count > 0 else { return [] }
+        guard dropped.count > 0 || !fleet.stops.awaited.isEmpty else { return [] }
         let alerted = Set(open.lazy.filter { $0.incident.kind != .unstable }.flatMap(\.nodes).map(\.verdict.node))
-        let slots = dropped.keysInOrder.filter { !alerted.contains($0) }.compactMap { fleet.slots[$0] }
-        return slots.filter { fleet[$0].isSuspected }.map { saved($0, at: moment) }
+        let down = dropped.keysInOrder.compactMap { fleet.slots[$0] }.filter { fleet[$0].isSuspected }
+        // The stops in a group that has a node need no memory: a later stop of that node is awaited in any case.
+        let stops = fleet.stops.awaited.values.flatMap(\.keys).filter {
+            fleet[$0].cause == .proberStopped || fleet.groups[fleet[$0].identity.group]?.heard == 0
+        }
+        return (down + stops.sorted()).filter { !alerted.contains(fleet[$0].identity) }.map { saved($0, at: moment) }
+    }
+
+    /// - Returns: False if the node is no awaited stop.
+    @discardableResult
+    mutating func restore(stop node: SavedIncidents.Node, at moment: Moment) -> Bool {
+        var stop = node.verdict
+        stop.verdict = .left
+        guard stop.isStop, stop.timeout > .zero else { return false }
+        stop.timeToReturn = exchange(&stop.timeout, with: .zero)
+        set(stop, followsFirstLevel: false, at: moment.now)
+        if let kept = node.pause { pause(stop.node, kept, at: moment) }
+        return true
     }
 
     mutating func restore(waiting nodes: [SavedIncidents.Node], at moment: Moment) {
         for node in nodes where self[node.verdict.node]?.isDown != true {
+            if restore(stop: node, at: moment) { continue }
             setDropped(node.verdict, at: moment.now)
             guard let slot = fleet.slots[node.verdict.node] else { continue }
             fleet.onsets[slot] = node.onset

@@ -51,7 +51,7 @@ struct UnstableNodes: Sendable {
 
     /// The node no longer flaps.
     mutating func noteSteadiness(of slot: Slot, in fleet: Fleet) {
-        if probeTimers[slot] == nil { remove(slot, .recovered, in: fleet) }
+        if probeTimers[slot] == nil { remove(slot, fleet[slot].verdict == .left ? .left : .recovered, in: fleet) }
     }
 
     mutating func insert(_ slot: Slot, under settings: IncidentSettings, in fleet: Fleet, at now: Instant) {

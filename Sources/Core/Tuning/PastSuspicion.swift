@@ -84,7 +84,7 @@ package struct PastSuspicion: Hashable, Sendable {
         var clock = grounds.clock(began: began, knownAt: began, debt: debt)
         guard let endTime else { return clock }
         if isRestart { clock.noteRestart(at: Instant(nanoseconds: endTime)) }
-        if end?.ending == .closed { clock.noteUntypical() }
+        if end?.ending == .closed { clock.notePause() }
         clock.noteReturn(at: Instant(nanoseconds: endTime))
         return clock
     }

@@ -16,6 +16,7 @@ package final class SubscriberIncidentHost: IncidentHost {
         var scope: SubscriberScope
         /// The setting `external_url`.
         var page: String?
+        var hasMinimums: Bool
         var lastTurn = MonotonicClock.now
     }
     /// Inputs are put into the mailbox while this is locked, so that a snapshot keeps its place among the events.
@@ -29,10 +30,10 @@ package final class SubscriberIncidentHost: IncidentHost {
         let settings = file.incidents
         let isQuorum = if case .quorum = feed { true } else { false }
         let mirror = FeedMirror(source: feed.name, isQuorum: isQuorum, level: settings.level, at: MonotonicClock.now)
-        state = Mutex(State(mirror: mirror, scope: scope, page: file.page))
+        state = Mutex(State(mirror: mirror, scope: scope, page: file.page, hasMinimums: settings.hasMinimums))
         inputs = try Mailbox()
         poller = DetectorPoller(feed)
-        poller.setNeedsLearning(!settings.minTrusted.isEmpty)
+        poller.setNeedsLearning(settings.hasMinimums)
     }
 
     /// Whether a node that failed now would get its incident.
@@ -88,10 +89,10 @@ package final class SubscriberIncidentHost: IncidentHost {
 
     package func reload(_ file: NotifyFile) {
         let settings = file.incidents
-        poller.setNeedsLearning(!settings.minTrusted.isEmpty)
         change { state in
             state.scope.named = settings.scope
             state.page = file.page
+            state.hasMinimums = settings.hasMinimums
             return state.mirror.change(settings)
         }
     }
@@ -104,6 +105,7 @@ package final class SubscriberIncidentHost: IncidentHost {
 
     package func look(after view: Alerting.View, at now: Instant) -> [Alerting.Input] {
         updateOrigin(at: now)
+        poller.setNeedsLearning(view.awaitsStops || state.withLock { $0.hasMinimums })
         return state.withLock { state in
             state.lastTurn = now
             return [.health([])] + state.mirror.checkSource(at: now).map(Alerting.Input.tracker)

@@ -45,6 +45,7 @@ extension Mail {
         if let bytes = effects.savedForOthers { cluster.append(.incidents(bytes)) }
         feed += effects.update.notices.map { .numbered(.incident($0, at: now)) }
         guard !isInCluster else { return }
+        if let isInLoop = effects.isInRestartLoop { feed.append(.answered(.restartLoop(isInLoop))) }
         if effects.needsSnapshot { feed.append(.answered(.snapshot)) }
         if let time = effects.needsEventsSince { feed.append(.answered(.eventsOfUnwatchedNodes(since: time))) }
     }

@@ -149,7 +149,7 @@ import Testing
         #expect(watch.opened.count == 4 && watch.lines.count == 8)
         #expect(
             watch.lines.suffix(2) == [
-                "190 opened: 40 of 40 nodes with rack=2 are flapping",
+                "190 opened: 40 of 40 nodes with rack=2 are down; this has happened again and again",
                 "3672 closed: The nodes with rack=2 are back after 58 min",
             ])
     }
@@ -158,7 +158,7 @@ import Testing
         watch.set(rack, .suspected, at: 0)
         for time in stride(from: 20.0, to: 3600, by: 14) {
             watch.set([rack[0]], .trusted, at: time)
-            watch.set([rack[0]], .suspected, at: time + 7)
+            watch.set([rack[0]], .suspected, at: time + 9)
         }
         #expect(watch.opened.map(\.kind) == [.domain] && watch.messages.count <= 8, "\(watch.lines)")
     }

@@ -83,12 +83,12 @@ import Testing
         watch.set(["api/a", "api/b"], .learning, at: 101)
         watch.run(to: 200)
         #expect(
-            watch.tracker.open.count == 2 && watch.tracker.issues(at: Timestamp(unixNanoseconds: 0)).count == 1
+            watch.tracker.open.count == 2 && watch.tracker.issues.count == 1
                 && watch.tracker.replacedNodes.isEmpty)
         try watch.restart(at: 200)
         watch.change { $0.members["api"] = .replaceable }
         watch.run(to: 201)
-        #expect(watch.tracker.open.isEmpty && watch.tracker.issues(at: Timestamp(unixNanoseconds: 0)).isEmpty)
+        #expect(watch.tracker.open.isEmpty && watch.tracker.issues.isEmpty)
     }
 }
 

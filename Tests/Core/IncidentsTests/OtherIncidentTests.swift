@@ -79,7 +79,9 @@ import Testing
         }
         #expect(
             watch.opened.count == 4
-                && watch.lines.last == "130 opened: web/web-1 is flapping: it keeps failing and coming back")
+                && watch.lines.last
+                    == "130 opened: web/web-1 is down: its heartbeats stopped; this has happened again and again"
+        )
         watch.set(["web/web-1"], .suspected, at: 3600)
         watch.run(to: 9999)
         #expect(
@@ -90,7 +92,7 @@ import Testing
     @Test mutating func `that dies alerts after the usual wait`() {
         for time in stride(from: 0.0, to: 20, by: 4) {
             watch.set(["web/web-1"], .suspected, at: time)
-            watch.set(["web/web-1"], .trusted, at: time + 2)
+            watch.set(["web/web-1"], .trusted, at: time + 0.5)
         }
         watch.set(["web/web-1"], .suspected, at: 20)
         watch.run(to: 999)

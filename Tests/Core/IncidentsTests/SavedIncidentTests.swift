@@ -44,7 +44,7 @@ import Testing
         #expect(watch.tracker.open.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
     }
 
-    @Test(arguments: [1, 2, 3, 4]) mutating func `of an earlier version go on with their ids, and end`(version: Int)
+    @Test(arguments: [1, 2, 3, 4, 5]) mutating func `of an earlier version go on with their ids, and end`(version: Int)
         throws
     {
         let path = GoldenBytes("incidents-version-\(version).txt").path
@@ -64,7 +64,7 @@ import Testing
 
     @Test func `keep their bytes and their JSON`() throws {
         var golden = GoldenBytes("incidents.txt")
-        golden.add("saved, version 5", watch.saved)
+        golden.add("saved, version 6", watch.saved)
         let place = EventPosition(epoch: 1, sequence: 2, previous: 0, at: watch.time)
         golden.add(
             "notice", String(decoding: EventMessage(watch.messages[0].change) { _ in place }.json, as: UTF8.self))

@@ -11,7 +11,6 @@ import pytest
 import zmq
 from etcd import Etcd
 from harness import Detector, Service, free_port, until
-from programs import answer
 
 SETTINGS = """
 levels: {suspect: timeout=4s}
@@ -260,35 +259,6 @@ def test_a_job_learns_that_its_relay_has_no_detector(run):
     assert job.wait() != 0
     assert "no detector receives" in job.whole_log()
     relay.program.line("no detector is connected")
-
-
-def test_the_targets_of_a_stopped_prober_are_a_warning_until_they_are_forgotten(run):
-    watcher = detector(run, "--state=state", endpoints={"http": f"127.0.0.1:{free_port()}"})
-
-    def await_warning(text):
-        until(text, lambda: any(text in warning for warning in status(watcher)["warnings"]), watcher.program)
-        until(f"{text} on the page", lambda: text in " ".join(answer(watcher.endpoints["http"], "/api/v1/overview")["warnings"]))
-        watcher.phi("status", statuses=(0,))
-
-    with socket.create_server(("127.0.0.1", 0), backlog=4096) as server:
-        def list_targets(names):
-            url = f"tcp://127.0.0.1:{server.getsockname()[1]}"
-            (run.folder / "probes.yaml").write_text("".join(f"- {{node: web/{name}, url: '{url}', every: 500ms}}\n" for name in names))
-
-        list_targets("abc")
-        prober = run.start(run.phi, "probe", "--file=probes.yaml", "--to", watcher.at["heartbeats"])
-        await_nodes(watcher, "trusted", 3)
-        list_targets("ab")
-        prober.send_signal(signal.SIGHUP)
-        await_nodes(watcher, "left", 1)
-        prober.stop()
-    await_warning("2 targets are not watched, because a prober has stopped: web/a, web/b.")
-    watcher.program.stop()
-    watcher.start()
-    watcher.phi("forget", "web/a")
-    await_warning("1 target is not watched")
-    watcher.phi("forget", "web/b")
-    until("the end of the warning", lambda: not status(watcher)["warnings"], watcher.program)
 
 
 def test_a_refused_sender_after_a_goodbye_is_a_warning(run):

@@ -27,6 +27,8 @@ extension Alerting {
         package var down: DownNodes?
         /// The nodes that are down together with their domain or their parent, and were not before.
         package var newCommonCause: [NodeKey] = []
+        /// Whether the detector restarts too often to judge its nodes; nil if that has not changed.
+        package var isInRestartLoop: Bool?
         /// Another level counts now.
         package var needsSnapshot = false
         /// A snapshot has lacked nodes that are down. The events since this time may say why.
@@ -52,6 +54,8 @@ extension Alerting {
         package var health: [HealthIssue] = []
         /// The issues that only the incidents show.
         package internal(set) var advice: [HealthIssue] = []
+        /// Whether a stop may still leave a group without a node.
+        package internal(set) var awaitsStops = false
         /// When the nodes that are not down yet would be.
         var forecast = AlertForecast()
         var lastLook: Instant

@@ -43,10 +43,12 @@ package struct Alerting: Sendable {
     private var isSaved = true
     private var hasSaveFailed = false
     private var savedStalls: GroupStalls
-    private var savedGrace: StartGrace?
+    private var savedExcuses: IncidentTracker.Excuses
+    private var savedAbsences = 0
     /// The `droppedRevision` that the view has.
     private var shownDrops = 0
     private var commonCause: Set<NodeKey> = []
+    private var isInRestartLoop = false
     private var waitingRequests = 0
 
     /// - Parameter saved: Reads what an earlier run has saved, if anything.
@@ -68,7 +70,7 @@ package struct Alerting: Sendable {
         self.now = now
         view = View(at: now)
         savedStalls = tracker.stalls
-        savedGrace = tracker.unfinishedGrace
+        savedExcuses = tracker.excuses
         expectedAt = now
         resumption = now
         lastFromSource = now
@@ -102,7 +104,7 @@ package struct Alerting: Sendable {
         if now >= resumption {
             advance(time: time)
             if shownDrops != tracker.droppedRevision, begins(.dropped) { showDroppedNodes(time: time) }
-            if begins(.advice) { showAdvice(time: time) }
+            if begins(.advice) { showAdvice() }
             if !isSaved, begins(.save) { save(time: time) }
             if waitingRequests > 0, begins(.answer) { answer(time: time) }
         }
@@ -127,8 +129,8 @@ package struct Alerting: Sendable {
     /// Open incidents stay open: an observer that stops says nothing about their nodes.
     package mutating func stop(at now: Instant, time: Timestamp) -> Effects {
         self.now = now
-        let hasState = !isSaved || !tracker.open.isEmpty || tracker.hasDroppedNodes || tracker.stalls != savedStalls
-        if hasState {
+        let hasNews = !isSaved || tracker.stalls != savedStalls || tracker.excuses != savedExcuses
+        if hasNews || tracker.absenceRevision != savedAbsences || !tracker.open.isEmpty || tracker.hasDroppedNodes {
             choresOfStep = [.save]
             save(time: time)
         }
@@ -156,7 +158,7 @@ package struct Alerting: Sendable {
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { effects.needsSnapshot = true }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { effects.needsEventsSince = lastEventTime }
         case .missedEvents, .pastSuspicion, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers,
-            .alertPauses, .silentCarriers, .holdsOfCluster, .health, .refusedNodes:
+            .alertPauses, .silentCarriers, .holdsOfCluster, .health, .refusedNodes, .awaitsRestoredNodes:
             break
         }
     }
@@ -164,6 +166,7 @@ package struct Alerting: Sendable {
     private mutating func apply(_ given: [HealthIssue]) {
         nextLook = now + Self.tick
         view.lastLook = now
+        if tracker.absenceRevision != savedAbsences { isSaved = false }
         var issues = given
         // A beacon reports a stalled detector loop. Nothing reports a stalled feed, which a disk that hangs can cause.
         if role != .subscriber, now - lastFromSource > View.maxBeaconAge {
@@ -181,10 +184,14 @@ package struct Alerting: Sendable {
     private mutating func advance(time: Timestamp) {
         let update = tracker.advance(to: now, time: time)
         effects.update = update
+        view.awaitsStops = tracker.awaitsStops
+        if exchange(&isInRestartLoop, with: tracker.shortRuns.isLoop) != isInRestartLoop {
+            effects.isInRestartLoop = isInRestartLoop
+        }
         if now >= nextForecast {
             view.forecast = tracker.forecast
             nextForecast = now + Self.restPerForecastNode * tracker.sizeOfForecast
-            if tracker.stalls.isNews(after: savedStalls) || tracker.unfinishedGrace != savedGrace { isSaved = false }
+            if tracker.stalls.isNews(after: savedStalls) || tracker.excuses != savedExcuses { isSaved = false }
         }
         guard !update.isEmpty else { return }
         isSaved = false
@@ -215,8 +222,8 @@ package struct Alerting: Sendable {
         isSaved = false
     }
 
-    private mutating func showAdvice(time: Timestamp) {
-        let former = exchange(&view.advice, with: tracker.issues(at: time))
+    private mutating func showAdvice() {
+        let former = exchange(&view.advice, with: tracker.issues)
         effects.warnings += view.advice.filter { $0.kind == .replaceableGroup && !former.contains($0) }.map(\.sentence)
         guard exchange(&view.down.replaced, with: tracker.replacedNodes) != view.down.replaced else { return }
         effects.down = view.down
@@ -229,7 +236,8 @@ package struct Alerting: Sendable {
             effects.savedForOthers = tracker.savedForOthers(at: now, time: time)
         }
         savedStalls = tracker.stalls
-        savedGrace = tracker.unfinishedGrace
+        savedExcuses = tracker.excuses
+        savedAbsences = tracker.absenceRevision
         isSaved = true
     }
 

@@ -248,6 +248,7 @@ public struct TransitionMessage: Hashable, Sendable {
     /// Seconds since the node's connection closed; nil if it is not known to be closed.
     public var disconnectedSeconds: Double?
     /// How long the node still has to connect again, if its timeout has ended before the grace of a closed connection that counts.
+    /// After a stop, it is the time within which the node, or another one of its group, should be there again.
     package var graceSeconds: Double? { reports.graceSeconds }
     /// The hold that delayed the suspicion; nil without one.
     public var hold: Hold?

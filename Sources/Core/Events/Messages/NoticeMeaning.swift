@@ -12,14 +12,18 @@ package enum NoticeMeaning: Hashable, Sendable {
         package var life: UInt32?
         /// For how long a hold had delayed the node's suspicion.
         package var heldSeconds: Double?
+        /// For how long its next heartbeat had been overdue.
+        package var overdueSeconds: Double?
 
         package init(
-            from oldIncarnation: UInt32?, to newIncarnation: UInt32?, life: UInt32?, heldSeconds: Double? = nil
+            from oldIncarnation: UInt32?, to newIncarnation: UInt32?, life: UInt32?, heldSeconds: Double? = nil,
+            overdueSeconds: Double? = nil
         ) {
             self.oldIncarnation = oldIncarnation
             self.newIncarnation = newIncarnation
             self.life = life
             self.heldSeconds = heldSeconds
+            self.overdueSeconds = overdueSeconds
         }
     }
 
@@ -90,7 +94,7 @@ extension NoticeMeaning {
             self = .restarted(
                 Restart(
                     from: whole("old_incarnation"), to: whole("new_incarnation"), life: whole("life"),
-                    heldSeconds: numbers["held_seconds"]))
+                    heldSeconds: numbers["held_seconds"], overdueSeconds: numbers["overdue_seconds"]))
         case "relabelled": self = .relabelled
         case "forgotten": self = .forgotten
         case "paused": self = .paused(seconds: numbers["seconds"])
@@ -144,7 +148,7 @@ extension NoticeMeaning {
                 [
                     "old_incarnation": restart.oldIncarnation.map(Double.init),
                     "new_incarnation": restart.newIncarnation.map(Double.init), "life": restart.life.map(Double.init),
-                    "held_seconds": restart.heldSeconds,
+                    "held_seconds": restart.heldSeconds, "overdue_seconds": restart.overdueSeconds,
                 ]
             )
         case .relabelled: ("relabelled", [:])
@@ -240,6 +244,9 @@ extension NoticeMessage {
             for (name, number) in released.numbers { numbers[name] = number }
         }
     }
+
+    /// Of a hold: for how long its nodes have been silent.
+    package var silenceSeconds: Double? { numbers["silence_seconds"] }
 
     /// Of any notice about a node: at how many levels the node is away in a pause.
     package var awayLevels: Int {

@@ -63,7 +63,7 @@ extension NoticeMessage {
             meaning = .restarted(
                 NoticeMeaning.Restart(
                     from: restart.oldIncarnation, to: notice.incarnation, life: restart.life,
-                    heldSeconds: restart.held?.seconds))
+                    heldSeconds: restart.held?.seconds, overdueSeconds: restart.overdue?.seconds))
             numbers["silence_seconds"] = restart.silence.seconds
         }
         if let grace = notice.grace { meaning = .connectionClosed(graceSeconds: grace.seconds) }

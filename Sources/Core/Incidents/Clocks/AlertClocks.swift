@@ -19,6 +19,8 @@ struct AlertClocks: Sendable {
     var snapshotKnownSince: Instant?
     var clocks: [Slot: AlertClock] = [:]
     private(set) var debts: [Slot: SilenceDebt] = [:]
+    /// Rises with each change that a later run must know, and that changes no incident.
+    var revision = 0
 
     init(_ waits: AlertWaits, at moment: Moment) {
         self.waits = waits
@@ -32,8 +34,18 @@ struct AlertClocks: Sendable {
     mutating func noteReturn(of slot: Slot, at instant: Instant, in group: String, _ rules: AlertRules) {
         clocks[slot]?.noteReturn(at: instant)
         debts[slot] = clocks[slot]?.debt
+        if debts[slot]?.absences.ended.isEmpty == false { revision += 1 }
         if clocks[slot]?.isStall(rules) == true { stalls.note(stallIn: group, at: lastMoment.time(of: instant)) }
     }
+
+    /// Keeps an absence that has had no clock.
+    mutating func noteAbsence(of slot: Slot, from start: Instant, to end: Instant) {
+        debts[slot, default: .none].absences.add(from: start, to: end)
+        revision += 1
+    }
+
+    /// The node continues the absences of another one, or its own from an earlier run.
+    mutating func adopt(_ absences: RecentAbsences, for slot: Slot) { debts[slot, default: .none].absences = absences }
 
     mutating func forget(_ slot: Slot) {
         clocks[slot] = nil

@@ -30,7 +30,8 @@ package struct AlertForecast: Sendable {
         for (slot, clock) in fleet.alerts.clocks where clock.openedAt == nil && fleet[slot].isSuspected {
             pending[fleet[slot].identity] = Pending(clock: clock, rules: fleet.rules(for: slot))
         }
-        for (slot, debt) in fleet.alerts.debts where debt.silence(at: moment.now) > .zero {
+        for (slot, debt) in fleet.alerts.debts
+        where debt.silence(at: moment.now) > .zero || !debt.absences.isOver(at: moment.now) {
             debts[fleet[slot].identity] = debt
         }
     }
@@ -46,9 +47,16 @@ package struct AlertForecast: Sendable {
         }
         let now = moment.instant(of: time)
         let timeout = answer.job == nil ? counting.thresholdSeconds : nil
-        let present = pending[node] ?? nextSilence(of: node, timeout: timeout, at: now, time)
+        let present =
+            pending[node]
+            ?? nextSilence(of: node, timeout: timeout, interval: answer.node.expectedSeconds, at: now, time)
         let opening = present.clock.endOfWaits(present.rules)
-        let kind = opening.reason == .stalls ? "stalls" : present.rules.isStated ? "stated" : "default"
+        let kind =
+            switch opening.reason {
+            case .stalls: "stalls"
+            case .loop: "loop"
+            default: present.rules.isStated ? "stated" : "default"
+            }
         var outlook = AlertOutlook(waitSeconds: (opening.until - present.clock.began).nanoseconds.seconds, reason: kind)
         outlook.lastStall = opening.reason == .stalls ? stalls.times[node.group] : nil
         // Once the waits are over, a probe or the domain may still be awaited.
@@ -63,10 +71,13 @@ package struct AlertForecast: Sendable {
     }
 
     /// The clock that the node would get if it fell silent now.
-    private func nextSilence(of node: NodeIdentity, timeout: Double?, at now: Instant, _ time: Timestamp) -> Pending {
+    private func nextSilence(
+        of node: NodeIdentity, timeout: Double?, interval: Double?, at now: Instant, _ time: Timestamp
+    ) -> Pending {
         let began = now + Duration(bounding: timeout)
         let clock = AlertClock(
-            began: began, knownAt: began, lastHeard: now, debt: debts[node] ?? .none, isJob: timeout == nil)
+            began: began, knownAt: began, lastHeard: now, interval: interval.map(Duration.init(bounding:)),
+            debt: debts[node] ?? .none, isJob: timeout == nil)
         let sinceStall = stalls.timeSinceStall(in: node.group, at: time)
         return Pending(clock: clock, rules: waits.rules(for: node, sinceStall: sinceStall))
     }
@@ -91,6 +102,7 @@ package struct AlertForecast: Sendable {
             return "A suspicion must last for \(outlook.waitSeconds.formattedDuration), as incidents.after says."
         case .nextChance: return "It could not be heard during an outage or a pause, so it gets one more chance."
         case .justLearned: return "The detector has only just learned of the suspicion, for example after a restart."
+        case .loop: return "It flaps, so it is down as soon as it has been away for most of the time."
         case .domain: return "Other nodes are still failing, and the alert waits a moment to name their common cause."
         case .probe:
             let limit = AlertWaits.nextProbe.nanoseconds.seconds.formattedDuration

@@ -21,7 +21,7 @@ extension NodeTroubles {
         if fleet[clock: slot]?.backAt != nil { fleet[clock: slot]?.noteRelapse(as: clock) }
         if verdict.isProbed { fleet[clock: slot]?.noteFailedProbe(at: began) }
         let wasPaused = pauses[verdict.node] != nil || fleet.resumptions[slot] ?? .earliest > began - verdict.silence
-        if wasPaused || fleet[slot].hasPausedAlerts { fleet[clock: slot]?.noteUntypical() }
+        if wasPaused || fleet[slot].hasPausedAlerts { fleet[clock: slot]?.notePause() }
         let evidence = [verdict.grounds.timeOfEvidence(ifBegunAt: suspectedAt), evidenceOfFirstLevel[verdict.node]]
         for instant in evidence.compactMap(\.self) { fleet[clock: slot]?.noteEvidence(at: instant) }
     }
@@ -106,6 +106,7 @@ extension NodeTroubles {
     mutating func setTimer(of slot: Slot, at now: Instant) {
         // What a timer that is due was set for has not been done yet.
         guard timers[slot] ?? .never > now else { return }
+        if let end = stopRules.endOfExcuse(of: slot, in: fleet), end <= now { return timers[slot] = now }
         guard let clock = fleet[clock: slot], clock.openedAt == nil else { return awaitNextChange(of: slot, at: now) }
         let due = clock.endOfWaits(fleet.rules(for: slot).withoutStalls).until
         timers[slot] = earliest(max(now, due), nextChange(of: slot, after: now))
@@ -115,7 +116,9 @@ extension NodeTroubles {
     mutating func awaitNextChange(of slot: Slot, at now: Instant) { timers[slot] = nextChange(of: slot, after: now) }
 
     private func nextChange(of slot: Slot, after now: Instant) -> Instant? {
-        var instants = [fleet.flapping[slot]?.steadyAt, fleet[slot].heardUntil]
+        var instants = [
+            fleet.flapping[slot]?.steadyAt, fleet[slot].heardUntil, stopRules.endOfExcuse(of: slot, in: fleet),
+        ]
         if let clock = fleet[clock: slot] {
             instants += [clock.backAt, clock.end(steadyAt: nil)]
             let rules = fleet.rules(for: slot)
@@ -133,6 +136,7 @@ extension NodeTroubles {
         if fleet[slot].heardUntil ?? .never <= now, !fleet[slot].isAbsent {
             noteRenewedSilence(of: identity, after: .zero, at: moment.time, now)
         }
+        if let suspicion = stopRules.suspicion(of: slot, in: fleet, at: moment) { suspect(by: suspicion, at: now) }
         followReturn(of: slot, at: now)
         let isTrusted = !fleet[slot].isSuspected && fleet[slot].heardUntil == nil
         if isTrusted, !fleet.isFlapping(slot, at: now) { unstable.noteSteadiness(of: slot, in: fleet) }
@@ -154,7 +158,7 @@ extension NodeTroubles {
         if fleet[slot].isSuspected {
             fleet.flapping[slot]?.recover(at: now)
             fleet.change(slot, at: now) { $0.phase = .back }
-            shortages.noteChange(in: fleet[slot].identity.group)
+            shortages.noteChange(in: fleet[slot].identity.group, of: fleet)
         }
         let end = clock.end(steadyAt: fleet.flapping[slot]?.steadyAt) ?? now
         let goesOn = outages.contains(slot) ? now < end : clock.provesFailure(fleet.rules(for: slot))

@@ -54,26 +54,26 @@ struct OutageReport {
     }
 
     private func summary(of core: [Fleet.Slot], isFlapping: Bool) -> String {
+        let series = isFlapping ? "; this has happened again and again" : ""
         switch outage.cause {
         case .node(let identity):
             guard let root = core.first else { return "\(identity) is no longer down" }
-            let run = fleet.failedRuns[root]?.description
-            if isFlapping {
-                let last = fleet[root].failure.map { "; its last failure: \($0)" } ?? ""
-                return "\(identity) is flapping: \(run ?? "it keeps failing and coming back" + last)"
-            }
-            if fleet[root].phase == .back, fleet[clock: root]?.hasRestarted == true {
+            let node = fleet[root]
+            if !isFlapping, node.phase == .back, fleet[clock: root]?.hasRestarted == true {
                 return "\(identity) was down: its heartbeats stopped, and it has restarted"
             }
-            return "\(identity) is down: \(run ?? fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
+            let state = node.cause == .proberStopped ? "not watched" : "down"
+            let cause = fleet.failedRuns[root]?.description ?? node.failure ?? Self.explanation(of: node.cause)
+            return "\(identity) is \(state): \(cause)\(series)"
         case .domain(let key):
-            let state = isFlapping ? "flapping" : "down"
+            let isUnprobed = !core.isEmpty && core.allSatisfy { fleet[$0].cause == .proberStopped }
+            let state = isUnprobed ? "not watched, because a prober has stopped" : "down"
             guard let id = outage.domain(in: fleet) else {
-                return "\(counted(core.count, "node"))\(key.phrase) \(isOrAre(core.count)) \(state)"
+                return "\(counted(core.count, "node"))\(key.phrase) \(isOrAre(core.count)) \(state)\(series)"
             }
             let domain = fleet.domains[id]
-            let remark = outage.wasRepaired ? "" : DomainFit(of: core, in: id, fleet).remark
-            if let carrier = key.carrier, !isFlapping {
+            let remark = (outage.wasRepaired || isUnprobed ? "" : DomainFit(of: core, in: id, fleet).remark) + series
+            if let carrier = key.carrier {
                 return Self.summary(of: carrier, cuttingOff: Int(domain.down), remark: remark)
             }
             let share = "\(domain.down) of \(counted(domain.watched, "node"))\(key.phrase)"
@@ -98,6 +98,8 @@ struct OutageReport {
         case .failureReported: "its failure was reported"
         case .runTimeout: "a run began, and has not ended"
         case .joinTimeout: "it was not heard in time"
+        case .stopped: "it was stopped"
+        case .proberStopped: "its prober has stopped"
         case .notBack: "it said goodbye, and did not come back"
         default: "its heartbeats stopped"
         }

@@ -7,7 +7,7 @@ extension NodeTroubles {
     mutating func noteFailedProbe(_ reason: String?, of identity: NodeIdentity, at now: Instant) {
         guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
         fleet[clock: slot]?.noteFailedProbe(at: now)
-        shortages.noteChange(in: identity.group)
+        shortages.noteChange(in: identity.group, of: fleet)
         guard !outages.contains(slot) || fleet[slot].failure == nil else { return }
         fleet.change(slot, at: now) { $0.failure = reason }
         noteChange(of: slot, at: now)

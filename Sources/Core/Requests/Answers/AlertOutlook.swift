@@ -5,7 +5,7 @@ import PhiEvents
 package struct AlertOutlook: Codable, Hashable, Sendable {
     /// The time from the suspicion to the alert. For a node that is not suspected, it is that after mere silence.
     package var waitSeconds: Double
-    /// `stated`, `default`, or `stalls`.
+    /// `stated`, `default`, `stalls`, or `loop`.
     package var reason: String
     /// Nil unless the node is suspected.
     package var secondsLeft: Double?

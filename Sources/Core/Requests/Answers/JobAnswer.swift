@@ -123,7 +123,7 @@ extension JobAnswer {
                 "Because of trust_again_after, an alert ends only after \(recovery.minConsecutive) successful runs in a row."
             )
         }
-        if let minTrusted {
+        if let minTrusted, minTrusted > 0 {
             sentences.append("The job counts as one node towards the min_trusted of its group, which is \(minTrusted).")
         }
         remarks = sentences.isEmpty ? nil : sentences

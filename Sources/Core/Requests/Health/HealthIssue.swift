@@ -8,7 +8,7 @@ package struct HealthIssue: Hashable, Sendable {
     /// Advice is listed in this order.
     package enum Kind: CaseIterable, Sendable {
         // The detector cannot judge.
-        case overload, stalled, source, hold, undecided
+        case overload, stalled, source, restartLoop, hold, holdLoop, repeatedHolds, undecided
         // Its state.
         case stateStore, lostState, movedJobs, unknownRuns
         // Its limits.
@@ -20,7 +20,7 @@ package struct HealthIssue: Hashable, Sendable {
         // Its configuration, and its receivers.
         case reload, receiver, dns
         // Advice.
-        case changedFile, replaceableGroup, malformedHeartbeats, goneReceivers, stoppedProber, refusedSuccessor
+        case changedFile, replaceableGroup, malformedHeartbeats, goneReceivers, refusedSuccessor
         case oldAddress, unnamedURLs
     }
     /// What tells two incidents apart.

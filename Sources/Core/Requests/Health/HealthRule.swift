@@ -76,10 +76,15 @@ extension HealthIssue.Kind {
                 .listed(as: .overload)
         case .source:
             incident("source", .deafness, .detector, .usual) { "Verdicts arrive from \($0 ?? "") again" }
+        case .restartLoop:
+            incident("restarts", .hiddenFailures, .detector, .none) { _ in "The detector keeps running again" }
         case .hold:
             incident("hold", .hiddenFailures, .cluster, .beyondHold) { group in
                 "Suspicions in \(group.map { "group \($0)" } ?? "all groups") are no longer held"
             }.listed(as: .hold)
+        case .holdLoop: incident("hold-loop", .someNodes, .cluster, .none) { _ in "The nodes are heard steadily again" }
+        case .repeatedHolds:
+            warning("repeated-holds", .someNodes, .cluster, .none) { _ in "The nodes are heard steadily again" }
         case .undecided:
             incident("undecided", .hiddenFailures, .cluster, .none) { _ in
                 "The detectors reach a verdict on each node again"
@@ -154,7 +159,7 @@ extension HealthIssue.Kind {
         case .dns: warning("dns", .someNodes, .either, .usual) { _ in "No prober reports a failure of DNS any more" }
 
         case .changedFile, .replaceableGroup, .malformedHeartbeats, .unnamedURLs: HealthRule(advice: .hint)
-        case .goneReceivers, .stoppedProber, .refusedSuccessor, .oldAddress: HealthRule(advice: .doubt)
+        case .goneReceivers, .refusedSuccessor, .oldAddress: HealthRule(advice: .doubt)
         }
     }
 

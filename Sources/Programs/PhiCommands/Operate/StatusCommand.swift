@@ -144,7 +144,7 @@ struct StatusCommand: AsyncParsableCommand {
         let degraded = try degradedNodes(in: report, &client)
         report.warnings =
             report.service.warningsOfFilters(among: report.nodes, asked: selection) + (report.service.advice ?? [])
-        if Console.isTerminal, !json { addVerdict(to: &report, of: selection, &client) }
+        if Console.isTerminal, !json { addVerdict(to: &report, &client) }
         report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         report.lacksSelection =
             selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty
@@ -161,14 +161,11 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     /// A detector that is too old or too busy for an overview gives no headline.
-    private func addVerdict(to report: inout Report, of selection: NodeSelection, _ client: inout ControlClient) {
+    private func addVerdict(to report: inout Report, _ client: inout ControlClient) {
         if let overview: OverviewAnswer = try? client.request(.overview(OverviewRequest(limit: 1)), within: timeout) {
             report.headline =
                 TopHeadline(overview: overview, text: TerminalText(hasUnicode: Terminal.hasUnicode)).lines().first
         }
-        let nodes = report.nodes.filter { selection.admits(group: $0.group ?? "") }
-        let alerted = report.incidents.filter { $0.kind == .group }.compactMap(\.group)
-        report.warnings += StatusTable.warningsOfLeftGroups(among: nodes, except: alerted).prefix(10)
     }
 
     /// A selection must not change what is usual in a group, so this needs all nodes.

@@ -46,15 +46,6 @@ struct StatusTable {
         isForPeople ? [(phi ?? "-").padded(to: 4), (threshold ?? "-").padded(to: 10)] : []
     }
 
-    /// A goodbye is no failure, so nothing else tells that a whole group is gone.
-    static func warningsOfLeftGroups(among nodes: [NodesAnswer.Node], except alerted: [String]) -> [String] {
-        let groups = Dictionary(grouping: nodes, by: \.group)
-        let left = groups.filter { $0.value.allSatisfy { $0.state == "left" && !$0.isAwaited } }
-        return left.keys.compactMap(\.self).filter { !alerted.contains($0) }.sorted().map { group in
-            "all nodes of group \(group) have left; that alerts only with 'groups.\(group).min_trusted: 1' in the configuration"
-        }
-    }
-
     /// A state, and since when, or how long it lasts without a heartbeat.
     private func cell(_ node: NodesAnswer.Node, _ level: NodesAnswer.Node.AtLevel?) -> String {
         guard let level, let state = NodeStatus.State(rawValue: level.state) else { return "-".padded(to: 34) }

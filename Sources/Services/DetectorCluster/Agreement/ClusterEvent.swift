@@ -30,14 +30,14 @@ package struct ClusterEvent: Sendable {
 
     /// That of the message, with the fields `opinions`, `revision`, and `votes`.
     package var json: [UInt8] {
-        var json = message.json
-        json.removeLast()
-        let votes = opinions.flatMap { try? WireJSON.encode($0) }
-        if let votes { json += Self.opinionsKey.utf8 + votes }
-        if let revision { json += ",\"revision\":\(revision)".utf8 }
-        if let opinions { json += ",\"votes\":\(opinions.agreeing.count)".utf8 }
-        json.append(UInt8(ascii: "}"))
-        return json
+        var line = message.jsonLine
+        if let votes = opinions.flatMap({ try? WireJSON.encode($0) }) {
+            line.begin("opinions")
+            line.add(encoded: votes)
+        }
+        line.add("revision", ifPresent: revision)
+        line.add("votes", ifPresent: opinions?.agreeing.count)
+        return line.end()
     }
     private static let opinionsKey = #","opinions":"#
 }
@@ -145,11 +145,13 @@ struct EventWriter {
     }
 
     mutating func restart(
-        of node: NodeIdentity, from old: UInt32, to record: NodeRecord, labels: [String: String], _ votes: Votes
+        of node: NodeIdentity, from old: UInt32, to record: NodeRecord, as local: LocalNode?, _ votes: Votes
     ) -> [UInt8] {
-        let restart = NoticeMeaning.Restart(from: old, to: record.incarnation, life: record.life)
+        let restart = NoticeMeaning.Restart(
+            from: old, to: record.incarnation, life: record.life, overdueSeconds: local?.overdueAtRestart)
         var notice = NoticeMessage(.restarted(restart), about: node, at: nextPlace())
-        (notice.labels, notice.explanation) = (labels, "\(node) was started again. \(votes.sentence)")
+        notice.labels = local?.labels ?? [:]
+        notice.explanation = "\(node) was started again. \(votes.sentence)"
         return ClusterEvent(message: .notice(notice), opinions: votes).json
     }
 

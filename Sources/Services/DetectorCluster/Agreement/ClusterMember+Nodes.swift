@@ -301,7 +301,7 @@ extension ClusterMember {
             let old = exchange(&record.incarnation, with: incarnation)
             if ballot.record != nil, old != 0 {
                 (record.life, record.former) = (record.life.successor, (record.former + [old]).suffix(Self.maxFormer))
-                let notice = events.restart(of: node, from: old, to: record, labels: local?.labels ?? [:], motion.votes)
+                let notice = events.restart(of: node, from: old, to: record, as: local, motion.votes)
                 operations.append(.put(keys.restartNotice(node), notice))
             }
         }

@@ -23,6 +23,8 @@ struct LocalNode: Sendable {
     private var lastSequence: UInt32?
     /// In Unix nanoseconds; nil unless the node has left.
     private var leftAt: Int64?
+    /// For how many seconds the node had been overdue at its last restart.
+    private(set) var overdueAtRestart: Double?
     /// While the detector suspects a node whose goodbye only others received.
     var missedGoodbye: MissedGoodbye?
 
@@ -104,6 +106,7 @@ struct LocalNode: Sendable {
         guard case .restarted(let restart) = notice.meaning, let new = restart.newIncarnation else { return }
         follow(incarnation: new)
         life = restart.life
+        overdueAtRestart = restart.overdueSeconds
         labels = notice.labels
     }
 }

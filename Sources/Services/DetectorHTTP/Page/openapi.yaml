@@ -464,7 +464,7 @@ paths:
     parameters:
       - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: shop}
       - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: web-1}
-      - {name: suffix, in: path, required: true, schema: {enum: [leave, fail]}, example: leave}
+      - {name: suffix, in: path, required: true, schema: {enum: [stop, leave, fail]}, example: leave}
       - {$ref: "#/components/parameters/interval"}
       - {$ref: "#/components/parameters/life"}
       - {$ref: "#/components/parameters/newLabel"}
@@ -1117,7 +1117,7 @@ components:
           required: [wait_seconds, reason, explanation]
           properties:
             wait_seconds: {type: number, description: From the suspicion to the alert}
-            reason: {enum: [default, stated, stalls]}
+            reason: {enum: [default, stated, stalls, loop]}
             seconds_left: {type: number, description: Only while the node is suspected}
             last_stall: {$ref: "#/components/schemas/Time"}
             explanation: {type: string}

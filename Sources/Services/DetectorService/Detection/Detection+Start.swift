@@ -26,6 +26,7 @@ extension Detection {
             into: &detector, of: configuration, members: start.agent?.members ?? [], logger: surroundings.logger)
         let now = clocks.now
         var mail = Mail(feed: (recovered.notices + [.started(away: away)]).map { .notice($0, at: now) })
+        if let agent = start.agent?.node { mail.alerting.append(.tracker(.learningNodes([agent.group: 1]))) }
         let labels = recovered.labels
         let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels) {
             configuration.shard.contains($0) || restored.resharding.kept.contains($0)

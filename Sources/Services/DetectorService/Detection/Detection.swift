@@ -72,6 +72,7 @@ struct Detection: ~Copyable {
     /// end those for a moment.
     mutating func start() -> Effects {
         chores.passOnAlertPauses(of: fleet.pauses, at: surroundings.now, into: &effects.mail)
+        chores.passOnAwaitedNodes(of: fleet.recorded.detector, at: awake, into: &effects.mail)
         return dequeueEffects()
     }
 
@@ -231,6 +232,7 @@ struct Detection: ~Copyable {
             flush(at: awake)
             intake.noteUsage(of: &fleet, down: requests.down.keys, at: awake)
             fleet.pauses.removeEnded(at: awake)
+            chores.passOnAwaitedNodes(of: fleet.recorded.detector, at: awake, into: &effects.mail)
             if !turn.isAdvancing { chores.perform(in: &fleet, replaced: requests.down.replaced, at: awake) }
             publish()
         }

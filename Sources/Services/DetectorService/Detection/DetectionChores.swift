@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiEvents
+import PhiIncidents
 import PhiRequests
 
 /// What `Detection` does for incidents: it passes on the pauses of alerts, forgets replaced nodes, and finds the issues that only the
@@ -14,6 +15,9 @@ struct DetectionChores {
     private var nextReview = Instant(nanoseconds: .min)
     /// The offset of the wall clock at which no run was unknown. Only a start, a step of that clock, or the outage of a carrier makes one so.
     private var quietOffset: Int64?
+    /// No slot before it has a node of the last run that is still awaited. It is nil once no slot has.
+    private var firstAwaitedSlot: Int? = 0
+    private var hasAwaitedNodes = false
     private var downtimesOfJobs: UInt64 = 0
 
     private static let interval = Duration.seconds(2)
@@ -31,6 +35,14 @@ struct DetectionChores {
         guard plan.alertRevision != alertRevision else { return }
         alertRevision = plan.alertRevision
         mail.alerting.append(.tracker(.alertPauses(plan.alertPauses(at: now))))
+    }
+
+    /// Tells incidents whether this run has yet to judge some node of the last run.
+    mutating func passOnAwaitedNodes(of detector: Detector, at now: Instant, into mail: inout Mail) {
+        guard let slot = firstAwaitedSlot else { return }
+        firstAwaitedSlot = detector.inspector.firstAwaitedSlot(from: slot, limit: ShortRuns.longestTimeout, at: now)
+        guard exchange(&hasAwaitedNodes, with: firstAwaitedSlot != nil) != hasAwaitedNodes else { return }
+        mail.alerting.append(.tracker(.awaitsRestoredNodes(hasAwaitedNodes)))
     }
 
     /// - Parameter replaced: The dead nodes whose places others have taken.

@@ -55,6 +55,8 @@ extension Feed {
             /// `Detection` has applied the state of its cluster.
             case caughtUp
             case cluster(ClusterLink.Answer)
+            /// Whether the detector restarts too often to judge its nodes.
+            case restartLoop(Bool)
             /// `Alerting` needs the present verdicts.
             case snapshot
             /// A kill may have come between an operator's request about a dropped node and the next save of the incidents.

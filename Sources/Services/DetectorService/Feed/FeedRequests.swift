@@ -67,6 +67,7 @@ struct FeedRequests {
         case .incidents(let answer, let json, let count): pass(answer, json, toRequests: count, into: &effects)
         case .pings(let answers): effects.pingAnswers.append(answers)
         case .caughtUp: effects.mail.cluster.append(.caughtUp)
+        case .restartLoop(let isInLoop): members.isInRestartLoop = isInLoop
         case .snapshot: effects.mail.alerting += log.snapshotForAlerting(at: time)
         case .eventsOfUnwatchedNodes(let since):
             effects.mail.alerting += log.eventsOfUnwatchedNodes(since: since, at: time)

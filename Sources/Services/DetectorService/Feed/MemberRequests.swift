@@ -25,6 +25,7 @@ struct MemberRequests {
     private var beacon: Beacon?
     /// Whether nodes may still be connecting, as they are after a start.
     private var isRecovering = true
+    var isInRestartLoop = false
     private var listeningSeconds = 0.0
     /// Nil outside a cluster.
     var scope: VerdictScope?
@@ -117,6 +118,8 @@ struct MemberRequests {
             header.stale = "The detector is overloaded or stalled, and suspects no node at present."
         } else if isRecovering {
             header.stale = "The detector has just started or resumed, and is still waiting for its nodes."
+        } else if isInRestartLoop {
+            header.stale = "The detector restarts again and again, and may not get to suspect a dead node."
         } else if scope == .local {
             header.stale = "The detector cannot reach its cluster, and relies on its own verdicts."
         } else if ((beacon?.holds ?? []) + heldPausedGroups).contains(where: { $0 == "all" || $0 == group ?? $0 }) {

@@ -13,19 +13,19 @@ extension VerdictSnapshot {
         }
     }
 
-    /// Only a suspicion and a job need their evidence.
+    /// Only a suspicion, a stop, and a job need their evidence.
     private static func verdict(in event: StoredEvent, _ labels: NodeLabels) -> NodeVerdict? {
         let names = event.topic.names
         guard let verdict = event.verdict, let group = names.group, let name = names.node,
             let node = try? NodeIdentity(group: group, name: name)
         else { return nil }
-        guard verdict == .suspected || isAboutJob(event), case .transition(var transition)? = try? EventMessage(event)
+        let isStop = verdict == .left && event.json(after: #""grace_seconds":"#) != nil
+        guard verdict == .suspected || isStop || isAboutJob(event),
+            case .transition(var transition)? = try? EventMessage(event)
         else {
             var plain = NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
             plain.isFirstTrust = verdict == .learning || event.json(after: #""from":"learning""#) != nil
             plain.address = SharedAddress(event)
-            let stop = Evidence.Cause.proberStopped.rawValue
-            if verdict == .left, event.json(after: #""cause":"\#(stop)""#) != nil { plain.cause = stop }
             return plain
         }
         transition.labels = labels[node]

@@ -89,7 +89,7 @@ extension ConfigurationBuilder {
             return report(value, path, expected: expected)
         }
         refusePattern(group, at: value.location)
-        configuration.incidents.minTrusted[group] = count > 0 ? count : nil
+        configuration.incidents.minTrusted[group] = count
         incidentSettings[.group(group), default: [:]]["min_trusted"] = ("\(count)", value.location)
     }
 
@@ -133,7 +133,8 @@ extension ServiceConfiguration {
     package var incidentsOfDetector: IncidentSettings {
         var settings = incidents
         if shard != .whole {
-            settings.minTrusted = [:]
+            settings.seesWholeGroups = false
+            settings.minTrusted = settings.minTrusted.filter { $0.value == 0 }
             settings.members = settings.members.filter { $0.value != .replaceable }
         }
         return settings

@@ -9,10 +9,12 @@ import Synchronization
 @testable import PhiNotifications
 
 /// Plays a story: the senders, the operators, and a program that follows the members, around a detector with the default settings.
+/// That detector may be one of a cluster. The nodes then send to all, while faults, commands, and pings concern only the first.
 final class StoryWorld {
     /// A process that has a connection to the detector: a node, the relay, or the prober.
     private struct Sender {
-        var connection: SimulatedConnection?
+        /// By detector.
+        var connections: [Int: SimulatedConnection] = [:]
         var trouble: Fault.Kind?
     }
     private struct Node {
@@ -20,8 +22,8 @@ final class StoryWorld {
         var incarnation: UInt32 = 1
         var sequence: UInt32 = 0
         var trouble: Fault.Kind?
-        /// The connection through which it has last announced itself.
-        var announcedAt: SimulatedConnection?
+        /// By detector, the connection through which it has last announced itself.
+        var announcedAt: [Int: SimulatedConnection] = [:]
     }
     /// The jobs whose last ping the detector has acknowledged.
     private final class Acknowledgements: Sendable { let jobs = Mutex<Set<Int>>([]) }
@@ -33,7 +35,8 @@ final class StoryWorld {
     private static let ticksPerSecond = 5
 
     private let story: Story
-    private let service: SimulatedService
+    private let detectors: [SimulatedService]
+    private var service: SimulatedService { detectors[0] }
     private var judge = UserJudge()
     private var nodes: [Node]
     private var senders: [Part: Sender] = [:]
@@ -45,35 +48,48 @@ final class StoryWorld {
     private var membership = Membership(of: NodeSelection(), level: nil)
     private var memberRequest: (inbox: Inbox, since: Int)?
     private var second = 0
-    /// Of the messages that the receiver has accepted.
-    private(set) var summaries: [String] = []
+    /// Those that the receiver has accepted.
+    private(set) var messages: [(second: Int, message: Message)] = []
 
-    init(_ story: Story) throws {
+    init(_ story: Story, detectors count: Int = 1) throws {
         var configuration = ServiceConfiguration()
         var receiver = Receiver(.webhook, "http://receiver.invalid")
         try receiver.complete()
         configuration.notify = [receiver]
         self.story = story
-        service = try SimulatedService(configuration, clock: SimulatedClock(at: Self.start), seed: story.seed)
+        let clock = SimulatedClock(at: Self.start)
+        let etcd = count > 1 ? EtcdServer(minLease: .seconds(1), seed: story.seed, clock: clock) : nil
+        detectors = try (0..<count).map { index in
+            if etcd != nil { configuration.cluster.detector = "d\(index)" }
+            let machine = etcd.map(SimulatedMachine.init(beside:)) ?? SimulatedMachine(clock: clock)
+            return try SimulatedService(configuration, on: machine, seed: story.seed + UInt64(index))
+        }
         nodes = try Cast.nodes.map { Node(announcement: try NodeAnnouncement(identity: $0, labels: [:])) }
-        service.machine.deliver = { [unowned self] delivery in
-            guard receiverTrouble == nil else { return .unavailable("no answer") }
-            for message in delivery.messages { judge.note(message, at: second) }
-            summaries += delivery.messages.map(\.incident.summary)
-            return .accepted
+        for detector in detectors {
+            detector.machine.deliver = { [unowned self] delivery in
+                guard receiverTrouble == nil else { return .unavailable("no answer") }
+                for message in delivery.messages { judge.note(message, at: second) }
+                messages += delivery.messages.map { (second, $0) }
+                return .accepted
+            }
         }
     }
+
+    /// Of the messages that the receiver has accepted.
+    var summaries: [String] { messages.map(\.message.incident.summary) }
 
     /// - Parameter end: The second at which to break off.
     /// - Returns: What a user would complain of.
     func play(until end: Int = Story.length) throws -> [Complaint] {
         for second in 0..<min(end, Story.length) {
             self.second = second
+            service.machine.etcd?.endLeases()
             try followFaults()
             for command in story.commands where command.second == second { try carryOut(command) }
             for tick in 0..<Self.ticksPerSecond {
                 for index in stride(from: tick, to: nodes.count, by: Self.ticksPerSecond) { act(index) }
-                service.run(until: Self.start + .seconds(second) + .seconds(tick + 1) / Self.ticksPerSecond)
+                service.machine.clock.run(
+                    detectors, until: Self.start + .seconds(second) + .seconds(tick + 1) / Self.ticksPerSecond)
                 try readMembers()
             }
             collectAnswers()
@@ -127,7 +143,9 @@ final class StoryWorld {
         guard trouble != senders[carrier]?.trouble else { return }
         // A prober says goodbye for its targets. A relay only passes on what its nodes say.
         if carrier == .prober, trouble == .stop {
-            for index in Cast.indices(of: carrier) { send(.leaving, of: index) }
+            for index in Cast.indices(of: carrier) {
+                send(.leaving, of: index, after: .stoppedProber(of: Cast.nodes[index]))
+            }
         }
         if trouble == .crash || trouble == .stop { disconnect(carrier) }
         senders[carrier, default: Sender()].trouble = trouble
@@ -139,19 +157,23 @@ final class StoryWorld {
         let way = Cast.ways[index]
         let saysGoodbye = former == nil && (trouble == .stop || trouble == .finish)
         // A target does not tell its prober that it was stopped. One that has finished is taken from the prober's list.
-        if saysGoodbye, way != .job, way != .probed || trouble == .finish { send(.leaving, of: index) }
+        if saysGoodbye, way != .job, way != .probed || trouble == .finish {
+            send(.leaving, of: index, after: trouble == .stop ? .stop(of: Cast.nodes[index]) : nil)
+        }
         if saysGoodbye, way == .job, trouble == .finish { queue(.leaving, of: index) }
         if way == .direct, trouble == .crash || saysGoodbye { disconnect(.node(index)) }
         nodes[index].trouble = trouble
-        guard way != .probed, former == .crash || former == .stop else { return }
+        guard way != .probed, former == .crash || former == .stop || former == .finish else { return }
         nodes[index].incarnation = UInt32(second)
         nodes[index].sequence = 0
-        nodes[index].announcedAt = nil
+        nodes[index].announcedAt = [:]
     }
 
     private func disconnect(_ part: Part) {
-        if detectorTrouble != .cut { service.close(senders[part]?.connection) }
-        senders[part]?.connection = nil
+        for (number, detector) in detectors.enumerated() where number > 0 || detectorTrouble != .cut {
+            detector.close(senders[part]?.connections[number])
+        }
+        senders[part]?.connections = [:]
     }
 
     // MARK: Senders
@@ -188,19 +210,26 @@ final class StoryWorld {
         unsentPings[index] = (ping, second + Self.pingPatience)
     }
 
-    private func send(_ report: Heartbeat.Report, of index: Int) {
+    private func send(_ report: Heartbeat.Report, of index: Int, after reason: FailureReason? = nil) {
+        for number in detectors.indices where number > 0 || detectorTrouble != .cut {
+            send(report, of: index, after: reason, toDetector: number)
+        }
+    }
+
+    private func send(_ report: Heartbeat.Report, of index: Int, after reason: FailureReason?, toDetector number: Int) {
+        let service = detectors[number]
         let way = Cast.ways[index]
         let part: Part = way == .relayed ? .relay : way == .probed ? .prober : .node(index)
         var sender = senders[part] ?? Sender()
-        guard sender.trouble == nil, detectorTrouble != .cut else { return }
-        if !service.isOpen(sender.connection) {
+        guard sender.trouble == nil else { return }
+        if !service.isOpen(sender.connections[number]) {
             guard !service.isFrozen else { return }
             let declaration: CarrierDeclaration? = way == .relayed ? .relay : way == .probed ? .prober : nil
             let address = declaration.map { $0 == .relay ? "10.0.1.1" : "10.0.2.1" } ?? "10.0.0.\(index + 1)"
-            sender.connection = service.connect(from: address, as: declaration)
+            sender.connections[number] = service.connect(from: address, as: declaration)
             senders[part] = sender
         }
-        guard let connection = sender.connection else { return }
+        guard let connection = sender.connections[number] else { return }
         let node = nodes[index]
         // A prober numbers its heartbeats by the time, and has no lives.
         var heartbeat = Heartbeat(
@@ -209,8 +238,9 @@ final class StoryWorld {
             sent: Timestamp(virtual: service.now).unixNanoseconds,
             announcedInterval: Duration.seconds(1).nanoseconds)
         heartbeat.report = report
-        let announces = node.announcedAt != connection || report != .alive || second.isMultiple(of: 10)
-        nodes[index].announcedAt = connection
+        let announces = node.announcedAt[number] != connection || report != .alive || second.isMultiple(of: 10)
+        nodes[index].announcedAt[number] = connection
+        if let reason { service.send(reason.frame, through: connection) }
         service.send(heartbeat, of: announces ? node.announcement : nil, through: connection)
     }
 
@@ -229,7 +259,10 @@ final class StoryWorld {
             let policy = try Policy(parsing: "timeout=\(timeout)s")
             request = .tune(TuneRequest(level: "suspect", policy: policy, scope: .group(group)))
         case .forget(let node): request = .forget(.node(Cast.nodes[node]))
-        case .reload(let after): return service.reload { $0.incidents.waits.stated[.everyone] = .seconds(after) }
+        case .reload(let after):
+            judge.note(command)
+            for detector in detectors { detector.reload { $0.incidents.waits.stated[.everyone] = .seconds(after) } }
+            return
         }
         // A command that is not answered may have had its effect.
         judge.note(command)

@@ -34,6 +34,11 @@ struct UserJudge {
         /// The seconds of the last ten minutes in which it was away without an excuse, and someone could have been told.
         var absences: [Int] = []
         var lastTold = Int.min
+        var lastWarned = Int.min
+        /// The seconds of its last five absences, the oldest first.
+        var lastAbsences: [ClosedRange<Int>] = []
+        /// Whether its present absence is only a silence, in which it has stayed a member.
+        var isOnlySlow = true
         var lastTrouble = Int.min
         /// For how many seconds a live view has had it as a member in its present silence.
         var timeAsDeadMember = 0
@@ -62,6 +67,10 @@ struct UserJudge {
     private var seenPages: Set<String> = []
     private var isViewLive = false
     private var lastDetectorTrouble = Int.min
+    /// The longest timeout that a node may have, by the manual or by an operator's tuning, in seconds.
+    private var longestTimeout = 15
+    /// The longest `incidents.after` that an operator has chosen, in seconds.
+    private var toleratedAbsence = 10
     private(set) var complaints: [Complaint] = []
 
     // MARK: What happens
@@ -69,6 +78,7 @@ struct UserJudge {
     mutating func noteRun(of job: Int, hasSucceeded: Bool) { records[job].hasLastRunFailed = !hasSucceeded }
 
     mutating func noteReport(of job: Int, isDelivered: Bool) {
+        if isDelivered { records[job].isForgotten = false }
         records[job].lostReportsInRow = isDelivered ? 0 : records[job].lostReportsInRow + 1
     }
 
@@ -84,7 +94,8 @@ struct UserJudge {
             records[node].isForgotten = true
             records[node].absences = []
             records[node].confirmedPause = 0..<0
-        case .tune, .reload: break
+        case .reload(let after): toleratedAbsence = max(toleratedAbsence, after)
+        case .tune(_, let timeout): longestTimeout = max(longestTimeout, timeout)
         }
     }
 
@@ -124,8 +135,11 @@ struct UserJudge {
 
     mutating func endSecond(_ second: Int, _ truth: Truth) {
         if truth.detector != nil { lastDetectorTrouble = second }
-        for page in pages.values where page.message.phase == .firing && page.message.incident.severity == "critical" {
-            for node in page.nodes { records[node].lastTold = second }
+        for page in pages.values where page.message.phase == .firing {
+            let isCritical = page.message.incident.severity == "critical"
+            for node in page.nodes {
+                if isCritical { records[node].lastTold = second } else { records[node].lastWarned = second }
+            }
         }
         for node in records.indices {
             let isJob = Cast.ways[node] == .job
@@ -135,8 +149,8 @@ struct UserJudge {
             // A failed run is worth a page, also if a detector that hangs reads its report late.
             let isUnread = isJob && truth.detector == .hang && records[node].lastTrouble == second - 1
             if isAway || truth.own[node] != nil || isUnheard || isUnread { records[node].lastTrouble = second }
-            if !isAway { records[node].isScaledDown = false }
-            if !isAway, truth.detector == nil { records[node].isForgotten = false }
+            if isAway { noteAbsence(of: node, truth, at: second) } else { noteReturn(of: node, at: second) }
+            if !isAway, !isJob, truth.detector == nil { records[node].isForgotten = false }
             let isExcused = isExcused(node, truth, at: second)
             if isAway, !isExcused, truth.detector == nil, truth.isReceiverUp { judge(absenceOf: node, at: second) }
             if !isJob { judge(memberNumber: node, isAway: isAway, at: second) }
@@ -159,16 +173,50 @@ struct UserJudge {
     private mutating func isExcused(_ node: Int, _ truth: Truth, at second: Int) -> Bool {
         let isStopped = truth.own[node] == .stop && Cast.ways[node] != .job && Cast.ways[node] != .probed
         if isStopped {
-            if records[node].lastStop < second - Self.window { records[node].stopsInRow = 0 }
+            if records[node].lastStop < second - Self.window / 2 { records[node].stopsInRow = 0 }
             if records[node].lastStop < second - 1 { records[node].stopsInRow += 1 }
             records[node].lastStop = second
         }
         if second < records[node].pausedUntil || records[node].isForgotten || truth.own[node] == .finish { return true }
         guard isStopped else { return records[node].isScaledDown && truth.ofCarriers[node] != nil }
-        // A group that is stopped as a whole has not been scaled down.
-        let hasOthers = Cast.indices(of: .group(Cast.nodes[node].group)).contains { truth.own[$0] != .stop }
-        records[node].isScaledDown = hasOthers && records[node].stopsInRow <= Self.excusedStops
-        return records[node].isScaledDown
+        // Until it is back, a node that has mostly been up may have been scaled down.
+        let earlier = records[node].lastAbsences.dropLast()
+        let span = (records[node].lastAbsences.last?.lowerBound ?? second) - (earlier.first?.lowerBound ?? second)
+        if records[node].stopsInRow > Self.excusedStops, 2 * earlier.reduce(0, { $0 + $1.count - 1 }) > span {
+            return false
+        }
+        // A group that is stopped as a whole has not been scaled down. But an operator may have paused it, or a node of it.
+        let group = Cast.indices(of: .group(Cast.nodes[node].group))
+        if group.contains(where: { truth.own[$0] != .stop }) { records[node].isScaledDown = true }
+        return records[node].isScaledDown || group.contains { second < records[$0].pausedUntil }
+    }
+
+    /// A slow node is no failure while it stays within its timeout.
+    private mutating func noteReturn(of node: Int, at second: Int) {
+        records[node].isScaledDown = false
+        guard let last = records[node].lastAbsences.last, last.upperBound == second - 1 else { return }
+        if records[node].isOnlySlow, last.count <= longestTimeout {
+            records[node].absences.removeAll(where: last.contains)
+        }
+        records[node].isOnlySlow = true
+    }
+
+    private mutating func noteAbsence(of node: Int, _ truth: Truth, at second: Int) {
+        let isSilence = [.hang, .cut].contains(truth.own[node] ?? truth.ofCarriers[node]) || Cast.ways[node] == .probed
+        let isHeld = !isViewLive && lastDetectorTrouble < second - Self.patience
+        if !isSilence || !records[node].isMember || isHeld { records[node].isOnlySlow = false }
+        var absences = records[node].lastAbsences
+        let start = absences.last?.upperBound == second - 1 ? absences.removeLast().lowerBound : second
+        records[node].lastAbsences = absences.suffix(4) + [start...second]
+    }
+
+    /// A warning is enough for a node whose absences are only moments, or that is up about as much as it is away.
+    /// Heartbeats show the length of an absence only to within a second.
+    private func needsOnlyWarning(_ node: Int) -> Bool {
+        let absences = records[node].lastAbsences
+        guard absences.count == 5 else { return false }
+        let away = absences.reduce(0) { $0 + $1.count - 1 }
+        return away < toleratedAbsence || 2 * away <= absences[4].upperBound - absences[0].lowerBound
     }
 
     private mutating func judge(absenceOf node: Int, at second: Int) {
@@ -179,6 +227,7 @@ struct UserJudge {
         guard 2 * records[node].absences.count > Self.window, records[node].lastTold < records[node].absences[0] else {
             return
         }
+        if records[node].lastWarned >= records[node].absences[0], needsOnlyWarning(node) { return }
         complain(.untold, node, at: second, "has been away for most of ten minutes, and no one was paged")
     }
 

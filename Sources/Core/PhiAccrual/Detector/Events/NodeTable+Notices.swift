@@ -69,6 +69,7 @@ extension NodeTable {
             life: coldStates[slot].life, count: coldStates[slot].restarts)
         let wasHeld = clocks[slot].heldUntil != nil || clocks[slot].wasHeld
         let silence = self[slot].silence(at: now.nanoseconds)
+        notice.restart?.overdue = self[slot].expectedGap.map { max(0, silence.subtractingSaturated($0)) }
         if wasHeld, !self[slot].state.isSuspected(atLevel: 0), let timeout = timeout(slot, 0), silence > timeout {
             notice.restart?.held = silence.subtractingSaturated(timeout)
         }

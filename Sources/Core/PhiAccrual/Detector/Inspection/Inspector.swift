@@ -61,6 +61,19 @@ package struct Inspector {
         nodes.page(from: 0, limit: .max).slots.map { (NodeKey(rawValue: nodes[$0].key), nodes.timeout($0, level)) }
     }
 
+    /// The first slot from this one on whose node was restored, and has been neither heard nor suspected since; nil if there is none.
+    /// Jobs and paused nodes are not awaited. Neither is a node with a longer timeout than `limit`, unless that timeout has passed.
+    package func firstAwaitedSlot(from cursor: Int, limit: Duration, at now: Instant) -> Int? {
+        nodes.slots.dropFirst(cursor).first { slot in
+            guard nodes.isInUse(slot), let restart = clocks[slot].restart else { return false }
+            let node = nodes[slot]
+            guard node.state.isWatched, !node.state.isSuspectedAnywhere, !node.isJob, !node.isPaused else {
+                return false
+            }
+            return .nanoseconds(nodes.timeout(slot, 0) ?? .max) <= max(limit, now - restart.lastHeard)
+        }
+    }
+
     package func key(inSlot slot: Int) -> NodeKey { NodeKey(rawValue: nodes[slot].key) }
 
     /// A node's timeout, and the interval in which its bounds are counted, in nanoseconds. Nil for a job with a rule of its own.

@@ -114,16 +114,17 @@ struct Judge {
             return false
         }
         if alert.start > absence.end + tolerance {
-            return promise.provesFailure && promise.mayBeTold && alert.start <= promise.opening.latest + tolerance
+            let isProven = promise.provesFailure || promise.loop != nil
+            return isProven && promise.mayBeTold && alert.start <= promise.opening.latest + tolerance
         }
-        return alert.start >= promise.opening.earliest - Promise.precision || isTakenIn(promise, by: alert.parts[0])
+        return alert.start >= promise.earliestOpening - Promise.precision || isTakenIn(promise, by: alert.parts[0])
     }
 
     /// A common incident may name a node before its own alert is due, once any of its nodes has outlasted its wait.
     private func isTakenIn(_ promise: Promise, by part: Alert.Part) -> Bool {
         guard part.isCommon else { return false }
         // Nodes that share only the moment never shorten each other's minute.
-        let isInMinute = promise.opening.earliest > max(promise.lasted, part.start + Self.together)
+        let isInMinute = promise.earliestOpening > max(promise.lasted, part.start + Self.together)
         if promise.absence.commonCause?.kind == .coincidence, isInMinute { return false }
         if story.configuration.hasLongerWait(promise.absence.node) {
             return part.start >= promise.lasted - Promise.precision

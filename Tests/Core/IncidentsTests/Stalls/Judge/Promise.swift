@@ -1,6 +1,7 @@
 /// What users are promised about one absence that the detector has suspected. All times are seconds since the world began.
 ///
-/// > A node alerts 10 s after its suspicion, or after a minute of mere silence if its group has stalls. Flapping delays only the end.
+/// > A node alerts 10 s after its suspicion, or after a minute of mere silence if its group has stalls. It alerts sooner if it flaps,
+/// > and has been away for most of the time.
 ///
 /// The promise leaves some freedom: an alert may wait for a failing domain, or for an observer that has restarted. So each time is a
 /// window. If a node returns within such a window, both outcomes are right, and it is open whether its group now has stalls. The windows
@@ -41,11 +42,17 @@ struct Promise {
     let lasted: Double
     /// When the alert opens if the node is still absent, and no incident of other nodes takes it in.
     let opening: Window
+    /// From when on it may alert because it flaps; nil if it does not. `AbsenceTests` check that such an alert comes.
+    var loop: Double?
+
+    var earliestOpening: Double { min(opening.earliest, loop ?? .infinity) }
 
     /// Whether the end of the absence shows that the node had really failed.
     var provesFailure: Bool { absence.endsInNewLife || absence.node.role == .job }
     var mustBeTold: Bool { absence.end > (provesFailure ? lasted : opening.latest) + Self.tolerance }
-    var mayBeTold: Bool { absence.end > (provesFailure ? lasted : opening.earliest) - Self.tolerance }
+    var mayBeTold: Bool {
+        absence.end > min(provesFailure ? lasted : opening.earliest, loop ?? .infinity) - Self.tolerance
+    }
 }
 
 extension Promise: CustomStringConvertible {

@@ -13,6 +13,8 @@ struct Promises {
     private var firstStalls: [String: Window] = [:]
     /// By node, the silence that it carried at its last return.
     private var carried: [String: (silence: Double, since: Double)] = [:]
+    /// By node, the absences that may count as flapping.
+    private var earlier: [String: [Absence]] = [:]
 
     init(of story: Story, suspicions: [String: [Feed.Suspicion]], record: AlertRecord) {
         configuration = story.configuration
@@ -21,6 +23,9 @@ struct Promises {
         for episode in story.episodes {
             for absence in episode.absences.sorted(by: { $0.end < $1.end }) {
                 if let suspicion = suspicion(in: absence) { add(absence, suspicion, in: episode) }
+                if absence.endsInNewLife || suspicion(in: absence) != nil {
+                    earlier[absence.node.path, default: []].append(absence)
+                }
             }
         }
     }
@@ -41,13 +46,26 @@ struct Promises {
         let minute = statedWait == nil ? minute(endingAt: endOfMinute, of: absence, dueAt: usual, in: episode) : usual
 
         let opening = addingLastWaits(to: usual.notBefore(minute), of: absence, wait: wait, in: episode)
-        all.append(
-            Promise(
-                absence: absence, episode: episode, suspicion: suspicion, lasted: lasted, opening: opening))
+        var promise = Promise(
+            absence: absence, episode: episode, suspicion: suspicion, lasted: lasted, opening: opening)
+        promise.loop = downInLoop(absence, wait: wait).map { max($0, suspicion.at) }
+        all.append(promise)
 
-        let withoutMinute = addingLastWaits(to: usual, of: absence, wait: wait, in: episode)
+        var withoutMinute = addingLastWaits(to: usual, of: absence, wait: wait, in: episode)
+        // The alert of a loop is not needless.
+        if promise.loop ?? .infinity < absence.end + Promise.tolerance { withoutMinute.latest = .infinity }
         learn(from: absence, dueAt: withoutMinute, endOfMinute: endOfMinute)
         carried[node.path] = (min(Promise.minute, carriedSilence + absence.end - absence.start), absence.end)
+    }
+
+    /// From when on the node may have been away for most of the time since the first of its last five absences.
+    /// The product counts each absence only from its first missing heartbeat, so this is a lower bound.
+    private func downInLoop(_ absence: Absence, wait: Double) -> Double? {
+        let last = earlier[absence.node.path, default: []].suffix(4)
+        guard absence.node.role != .job, last.count == 4, let first = last.first else { return nil }
+        let away = last.reduce(0) { $0 + $1.end - $1.start }
+        let up = absence.start - first.start - away
+        return absence.start + max(up - away, wait - away, 0)
     }
 
     // MARK: The next chance
