@@ -13,11 +13,15 @@ import Testing
         var watch = Watch.trusting("a", every: .seconds(1))
         #expect(watch.status("a")?.life == 1 && watch.status("a")?.restarts == 0)
         watch.receive("a", 0, incarnation: 9, at: .seconds(101))
-        #expect(restarts(in: watch) == [.init(oldIncarnation: 1, silence: .seconds(2), life: 2, count: 1)])
+        var restart = Notice.Restart(oldIncarnation: 1, silence: .seconds(2), life: 2, count: 1)
+        restart.overdue = .seconds(1)
+        #expect(restarts(in: watch) == [restart])
         for number in 0..<3 as Range<Int64> {
             watch.receive("a", UInt32(number), incarnation: 5, sent: .seconds(number + 1), at: .seconds(110 + number))
         }
-        #expect(restarts(in: watch) == [.init(oldIncarnation: 9, silence: .seconds(11), life: 3, count: 2)])
+        restart = Notice.Restart(oldIncarnation: 9, silence: .seconds(11), life: 3, count: 2)
+        restart.overdue = .seconds(10)
+        #expect(restarts(in: watch) == [restart])
         #expect(watch.status("a")?.life == 3 && watch.status("a")?.restarts == 2)
     }
 
