@@ -160,7 +160,8 @@ import Testing
             watch.set([rack[0]], .trusted, at: time)
             watch.set([rack[0]], .suspected, at: time + 9)
         }
-        #expect(watch.opened.map(\.kind) == [.domain] && watch.messages.count <= 8, "\(watch.lines)")
+        // The node has outlived the outage, and then has been away for most of the time since its first absence.
+        #expect(watch.opened.map(\.kind) == [.domain, .node] && watch.messages.count <= 8, "\(watch.lines)")
     }
 
     @Test mutating func `is silenced only if all its nodes are paused`() {

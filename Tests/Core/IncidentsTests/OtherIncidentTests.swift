@@ -97,7 +97,7 @@ import Testing
         watch.set(["web/web-1"], .suspected, at: 20)
         watch.run(to: 999)
         let steps = watch.messages.map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
-        #expect(steps == ["28 opened unstable", "30 opened node", "30 closed unstable", "110 changed node"])
+        #expect(steps == ["26.5 opened unstable", "30 opened node", "30 closed unstable", "110 changed node"])
     }
 
     @Test(arguments: [true, false]) mutating func `is not one whose restarts are planned`(saysGoodbye: Bool) {

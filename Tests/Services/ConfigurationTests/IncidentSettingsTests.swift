@@ -14,7 +14,7 @@ import Testing
     @Test func `are read, and printed as a file that has the same effect`() throws {
         let effective = try read(Self.file)
         let settings = effective.configuration.incidents
-        #expect(settings.after == .zero && settings.level == "sure" && settings.minTrusted == ["api": 2])
+        #expect(settings.after == .zero && settings.level == "sure" && settings.minTrusted == ["api": 2, "lab": 0])
         #expect(settings.domains == ["zone", "app.kubernetes.io/name"])
         #expect(effective.yaml.contains("    min_trusted: 2  # phi.yaml:4"))
         #expect(try read(effective.yaml.joined(separator: "\n")).configuration.incidents == settings)
@@ -46,7 +46,7 @@ import Testing
     @Test func `are applied by a reload, except for a level that does not run`() throws {
         let reload = try read(Self.file).configuration.changes(from: read().configuration)
         let settings = reload.configuration.incidents
-        #expect(settings.level == nil && settings.after == .zero && settings.minTrusted == ["api": 2])
+        #expect(settings.level == nil && settings.after == .zero && settings.minTrusted == ["api": 2, "lab": 0])
         #expect(reload.refused.contains { $0.hasPrefix("incidents.level is sure") })
     }
 
