@@ -43,6 +43,8 @@ struct UserJudge {
         /// For how many seconds a live view has had it as a member in its present silence.
         var timeAsDeadMember = 0
         var isMember = false
+        /// Whether it hangs or is cut off, or its carrier does.
+        var isSilent = false
         var hasLastRunFailed = false
         var lostReportsInRow = 0
         var stopsInRow = 0
@@ -93,6 +95,7 @@ struct UserJudge {
         case .forget(let node):
             records[node].isForgotten = true
             records[node].absences = []
+            records[node].stopsInRow = 0
             records[node].confirmedPause = 0..<0
         case .reload(let after): toleratedAbsence = max(toleratedAbsence, after)
         case .tune(_, let timeout): longestTimeout = max(longestTimeout, timeout)
@@ -150,7 +153,10 @@ struct UserJudge {
             let isUnread = isJob && truth.detector == .hang && records[node].lastTrouble == second - 1
             if isAway || truth.own[node] != nil || isUnheard || isUnread { records[node].lastTrouble = second }
             if isAway { noteAbsence(of: node, truth, at: second) } else { noteReturn(of: node, at: second) }
-            if !isAway, !isJob, truth.detector == nil { records[node].isForgotten = false }
+            // A new node that is only ever heard once between long silences looks like a slow one.
+            let isSilent = [.hang, .cut].contains(truth.own[node] ?? truth.ofCarriers[node])
+            let wasSilent = exchange(&records[node].isSilent, with: isSilent)
+            if !isAway, !isJob, !wasSilent, truth.detector == nil { records[node].isForgotten = false }
             let isExcused = isExcused(node, truth, at: second)
             if isAway, !isExcused, truth.detector == nil, truth.isReceiverUp { judge(absenceOf: node, at: second) }
             if !isJob { judge(memberNumber: node, isAway: isAway, at: second) }
@@ -176,6 +182,9 @@ struct UserJudge {
             if records[node].lastStop < second - Self.window / 2 { records[node].stopsInRow = 0 }
             if records[node].lastStop < second - 1 { records[node].stopsInRow += 1 }
             records[node].lastStop = second
+        } else if records[node].lastStop == second - 1, second < records[node].pausedUntil {
+            // The pause has excused this stop, so it is none of the four.
+            records[node].stopsInRow -= 1
         }
         if second < records[node].pausedUntil || records[node].isForgotten || truth.own[node] == .finish { return true }
         guard isStopped else { return records[node].isScaledDown && truth.ofCarriers[node] != nil }
