@@ -27,6 +27,7 @@ extension Detector {
                 if order == .duplicate { nodes[verdictsOf: slot].noteOutage() }
                 return order
             }
+            noteProbe(heartbeat, slot, at: now)
             applyFailure(slot, at: now, into: &events)
             return .failureReport
         }
@@ -126,7 +127,18 @@ extension Detector {
         nodes.replaceSender(slot)
     }
 
-    /// The first level suspects the node at once, and all levels do if it was never heard or has left.
+    /// A prober's report only says that a target is down now. If the target has no silence to judge, because it was never up or has
+    /// left, that silence begins with the first report.
+    @inline(never) private mutating func noteProbe(_ report: Heartbeat, _ slot: Int, at now: Instant) {
+        let node = nodes[slot]
+        guard !node.state.isWatched, !node.state.isSuspectedAnywhere, !node.isPaused, !node.isJob,
+            node.isProbed(by: report), report.announcedInterval > 0
+        else { return }
+        if node.state.phase == .new { learner.begin(report, slot, in: &nodes) }
+        clocks.restartAllowance(slot, in: nodes, at: now)
+    }
+
+    /// The first level suspects the node at once. All levels do if it was never heard or has left, unless it is probed.
     ///
     /// The report is evidence of its own and no arrival: the deadlines of the other levels stay, and nothing is learned from it. Holds
     /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
@@ -143,7 +155,8 @@ extension Detector {
         let isUnknown = node.state.phase == .new && !wasAwaited
         if isUnknown { nodes[slot].lastArrival = now.nanoseconds }
         let change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)
-        for level in 0..<(node.state.isWatched ? 1 : nodes.levelCount) where !node.state.isSuspected(atLevel: level) {
+        let levels = node.state.isWatched || node.hasPeriodOfProbes ? 1 : nodes.levelCount
+        for level in 0..<levels where !node.state.isSuspected(atLevel: level) {
             nodes.suspect(slot, level, because: .failureReported, at: now, into: &events)
         }
         nodes[verdictsOf: slot].noteKnownCause()

@@ -124,7 +124,8 @@ struct Restoration {
         nodes.coldStates[slot].senders = SenderArbiter(former: newest, discarded: saved.coldState.senders.discarded)
         let isOutdated =
             levels.kept.nonzeroBitCount < nodes.levelCount || saved.hasFormerTimeouts(slot, in: nodes, layout: layout)
-        if isOutdated, record.state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
+        let hasTimeouts = record.state.phase != .new || record.hasPeriodOfProbes
+        if isOutdated, hasTimeouts { learner.updateLevels(slot, in: &nodes, after: nil) }
         return persisted
     }
 
@@ -176,9 +177,11 @@ struct Restoration {
         let emitted = ([last] + verdicts).compactMap(\.self)
         if (last ?? emitted.first) == .left {
             state.leave()
-        } else if hadLeft, !emitted.isEmpty, emitted.allSatisfy({ $0 == .suspected }) {
+        } else if hadLeft, !emitted.isEmpty, emitted.allSatisfy({ $0 == .suspected || $0 == .left }) {
             state.phase = .left
-            for level in 0..<levels { state.suspect(atLevel: level) }
+            // The later levels of a probed node may still wait.
+            let waiting = verdicts.reversed().prefix { $0 == .left }.count
+            for level in 0..<levels - waiting { state.suspect(atLevel: level) }
         } else if emitted.contains(.trusted) {
             state.phase = .trusted
         } else if emitted.contains(.learning) {

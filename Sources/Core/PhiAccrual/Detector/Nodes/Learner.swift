@@ -165,8 +165,9 @@ struct Learner: Sendable {
         let changed = policies.indices.filter { policies[$0].policy != nodes.effectivePolicy(slot, $0).policy }
         events += budgets.remove(slot, atLevels: changed, in: &nodes, at: now)
         nodes.move(slot, toPlan: plan, changedLevels: changed)
-        // A node that was not heard yet has no timeout.
-        if !changed.isEmpty, nodes[slot].state.phase != .new { updateLevels(slot, in: &nodes, after: nil) }
+        // A node that was not heard yet has no timeout, unless it is probed.
+        let hasTimeouts = nodes[slot].state.phase != .new || nodes[slot].hasPeriodOfProbes
+        if !changed.isEmpty, hasTimeouts { updateLevels(slot, in: &nodes, after: nil) }
         return true
     }
 

@@ -138,6 +138,9 @@ struct WatchedNode: Sendable {
     /// Whether both this node's messages and a further one are from a prober. It has no incarnation, and numbers by the clock.
     func isProbed(by message: Heartbeat) -> Bool { incarnation == 0 && message.incarnation == 0 }
 
+    /// Whether a prober has said how often it probes the node.
+    var hasPeriodOfProbes: Bool { incarnation == 0 && announcedInterval != .zero && !isJob }
+
     /// Whether a prober has another period now. Its numbers then say nothing about the order.
     func isRenumbered(by message: Heartbeat) -> Bool {
         isProbed(by: message) && message.announcedInterval > 0 && announcedInterval != .zero

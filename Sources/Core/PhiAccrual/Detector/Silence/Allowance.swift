@@ -19,6 +19,10 @@ struct Allowance {
     ) -> Allowance? {
         let node = nodes[slot]
         if node.isJob, let ofJob = Allowance(ofJob: slot, level, in: nodes) { return ofJob }
+        if nodes.hasOnlyFailedProbes(slot) {
+            let timeout = nodes.timeout(slot, level) ?? withoutInterval(atLevel: level)
+            return Allowance(time: .nanoseconds(timeout), cause: .failureReported)
+        }
         let isExpected = nodes.isExpected(slot)
         switch node.state.phase {
         case .learning, .trusted:
@@ -48,6 +52,13 @@ struct Allowance {
 }
 
 extension NodeTable {
+    /// Whether a prober has reported the node as failed, and it has not been up since it was added or has left.
+    func hasOnlyFailedProbes(_ slot: Int) -> Bool {
+        let node = self[slot]
+        return !node.state.isWatched && node.state.isSuspected(atLevel: 0) && node.hasPeriodOfProbes
+            && coldStates[slot].suspicions.cause(atLevel: 0) == .failureReported
+    }
+
     /// Whether the node is never forgotten by itself, and must return after a goodbye.
     func isExpected(_ slot: Int) -> Bool {
         self[slot].flags.contains(.kept) || self[slot].state.phase != .new && rules(slot).isPermanent

@@ -17,7 +17,8 @@ enum Retention {
             return .never
         }
         var start = max(silence.restart?.lastHeard ?? node.arrivedAt, silence.retainedSince)
-        if node.state.phase != .left || silence.announcedAbsence != nil, let deadline = lastDeadline() {
+        let isAwaited = node.state.phase != .left || silence.announcedAbsence != nil || nodes.hasOnlyFailedProbes(slot)
+        if isAwaited, let deadline = lastDeadline() {
             let interval = nodes[slot].expectedGap ?? 0
             let longestTimeout = Int64(saturating: Double(AdaptiveLevel.horizon) * Double(interval))
             start = start + .nanoseconds(max(longestWithoutVerdict, longestTimeout))

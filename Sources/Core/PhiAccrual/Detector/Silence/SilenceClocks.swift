@@ -188,6 +188,11 @@ struct SilenceClocks: Sendable {
         settingsChanged(slot, in: nodes, at: now)
     }
 
+    /// The allowance counts from now on. Call `failureReported` next.
+    mutating func restartAllowance(_ slot: Int, in nodes: NodeTable, at now: Instant) {
+        self[slot].allowanceStart = reading(slot, nodes[slot], at: now)
+    }
+
     mutating func failureReported(_ slot: Int, in nodes: NodeTable, at now: Instant) {
         self[slot].retainedSince = now
         arm(slot, in: nodes, at: now)

@@ -38,6 +38,31 @@ struct `A report that a node failed` {
         #expect(watch.receive("a", 4, at: 9).first == .change("a", .suspected, .learning, at: 9))
     }
 
+    @Test(arguments: [false, true], [1, 10, 300] as [Int64])
+    func `of a prober lets each later level wait for its timeout`(hasLeft: Bool, period: Int64) throws {
+        let interval = Int64.seconds(period)
+        var watch = Watch(levels: Self.levels, retention: .seconds(1))
+        watch.announce("a", at: 0)
+        if hasLeft {
+            watch.receive("a", 1, incarnation: 0, announcing: interval, at: 1)
+            watch.receive("a", 2, incarnation: 0, announcing: interval, isLeaving: true, at: 2)
+        }
+        let before: Verdict = hasLeft ? .left : .new
+        let start = Int64.milliseconds(500)
+        var failure = Heartbeat(key: .named("a"), incarnation: 0, sequence: 3, announcedInterval: interval)
+        failure.report = .failed
+        #expect(watch.receive(failure, at: start) == [.change("a", before, .suspected, at: start)])
+        failure.sequence += 1
+        #expect(watch.receive(failure, at: start + interval).isEmpty)
+
+        var returning = watch
+        returning.receive("a", 5, incarnation: 0, announcing: interval, at: start + interval + 1)
+        #expect(returning.verdict("a") != .suspected && returning.verdict("a", level: 1) != .suspected)
+        let later = watch.advanceIdeally(before: .days(1))
+        let timeout = try #require(watch.evidence?.timeout)
+        #expect(later.first == .change("a", level: 1, before, .suspected, at: start + timeout) && timeout > interval)
+    }
+
     @Test func `is discarded if the node was heard since, and ignored if it is paused`() {
         var watch = Watch.trusting("a")
         let now = watch.lastArrival
