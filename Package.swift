@@ -236,9 +236,9 @@ let programs: [Target] = [
         .programs, "PhiWatching",
         [
             "PhiAccrual", "PhiArrivalReport", "PhiArrivals", "PhiClient", "PhiCommandSupport", "PhiConfiguration",
-            "PhiDetectorCluster", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks", "PhiEventLoop", "PhiEvents",
-            "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform", "PhiRecordings", "PhiRequests",
-            "PhiZeroMQ",
+            "PhiDetectorCluster", "PhiDetectorService", "PhiDurableFiles", "PhiEvaluation", "PhiEventHooks",
+            "PhiEventLoop", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiPlainText", "PhiPlatform",
+            "PhiRecordings", "PhiRequests", "PhiZeroMQ",
         ]),
     .module(
         .programs, "PhiCommands",

@@ -1,4 +1,5 @@
 import PhiChildProcesses
+import PhiEvents
 
 /// What to run for events.
 package struct HookPlan: Sendable {
@@ -14,6 +15,10 @@ package struct HookPlan: Sendable {
     var afterFailure: Command?
     /// Events that come within this time of the first one are given to one command together.
     var gathering: Duration?
+    /// Whether the command gets the recovery after a suspicion. If not, it gets no suspicion that is over.
+    package var hearsOfRecoveries = true
+    /// Asks the detectors about each suspicion, since the events do not show each pause. It may block for a moment.
+    package var inquiry: @Sendable ([TransitionMessage]) -> [Standing] = { $0.map { _ in .holds } }
 
     package init(
         command: @escaping Command, jobs: Int, retries: Int = 0, afterFailure: Command? = nil,

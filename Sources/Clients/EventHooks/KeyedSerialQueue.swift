@@ -35,9 +35,20 @@ package struct KeyedSerialQueue<Subject: Hashable, Work> {
 
     /// Begins the next work, if any may begin; it runs until `end(of:)`.
     package mutating func begin() -> (subject: Subject, work: Work)? {
-        guard running < atOnce, let subject = ready.popFirst(), let work = lines[subject]?.waiting.popFirst() else {
+        guard running < atOnce, let subject = ready.popFirst() else { return nil }
+        return beginWork(of: subject)
+    }
+
+    /// The same for one subject, which may pass the others.
+    package mutating func begin(of subject: Subject) -> (subject: Subject, work: Work)? {
+        guard running < atOnce, lines[subject]?.isBusy == false, let index = ready.firstIndex(of: subject) else {
             return nil
         }
+        return beginWork(of: ready.remove(at: index))
+    }
+
+    private mutating func beginWork(of subject: Subject) -> (subject: Subject, work: Work)? {
+        guard let work = lines[subject]?.waiting.popFirst() else { return nil }
         lines[subject]?.isBusy = true
         running += 1
         waiting -= 1

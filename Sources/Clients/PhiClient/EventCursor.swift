@@ -30,7 +30,7 @@ package struct EventCursor: Hashable, Sendable {
         guard event > through else { return false }
         received = max(received, event)
         let isOpen = isWanted && !finished.contains(event)
-        if isOpen, !waiting.contains(event) { waiting.append(event) }
+        if isOpen, event > waiting.last ?? 0 || !waiting.contains(event) { waiting.append(event) }
         advance()
         return isOpen
     }
@@ -53,9 +53,12 @@ package struct EventCursor: Hashable, Sendable {
         return attempts
     }
 
+    /// - Parameter events: They need not have been started, or may be only a part of a run.
     package mutating func finish(_ events: [UInt64]) {
-        started.removeAll { $0.events == events }
-        waiting.removeAll { events.contains($0) }
+        for index in started.indices { started[index].events.removeAll(where: events.contains) }
+        for event in events {
+            if let index = waiting.firstIndex(of: event) { waiting.remove(at: index) }
+        }
         finished = (finished + events).sorted()
         advance()
     }

@@ -34,9 +34,10 @@ extension EventMessage {
 
     /// Adds which command this is: the events' ID, by which a receiver can drop repeats, how many they are, and how often they were
     /// tried.
-    package static func environment(ofAll events: [EventMessage], attempt: Int) -> [String: String] {
+    /// - Parameter holds: Whether the events still say what is true; nil if that is unknown.
+    package static func environment(ofAll events: [EventMessage], attempt: Int, holds: Bool?) -> [String: String] {
         let id = events.first.map { "\($0.place.epoch)-\($0.place.sequence)" } ?? ""
-        let own = ["ID": id, "COUNT": "\(events.count)", "ATTEMPT": "\(attempt)"]
+        let own = ["ID": id, "COUNT": "\(events.count)", "ATTEMPT": "\(attempt)", "HOLDS": holds?.description ?? ""]
         return environment(ofAll: events).merging(named(own)) { $1 }
     }
 

@@ -207,6 +207,9 @@ package struct FeedSubscriber: ~Copyable {
             && listening.last != .overloaded
     }
 
+    /// Whether it has delivered all events of which it knows.
+    package var isUpToDate: Bool { !isSilent && !waitsForLevels && ready.isEmpty && replica.query == nil }
+
     /// For a thread that waits for several subscribers.
     func add(to loop: inout EventLoop) {
         loop.add(events)

@@ -1,5 +1,7 @@
 import PhiAccrual
 import PhiClient
+import PhiDetectorCluster
+import PhiDetectorService
 import PhiEventLoop
 import PhiEvents
 import PhiIncidents
@@ -49,22 +51,37 @@ package final class DetectorPoller: Sendable {
     private let detectors: [VantagePoint]
     /// The feed of one detector has pauses and learning nodes. That of a quorum has neither.
     private let quorum: Quorum?
+    private let feed: VerdictFeed
     private let wishes = Mutex(Wishes())
 
     package init(_ feed: VerdictFeed) {
+        self.feed = feed
         detectors = feed.detectors
         quorum = if case .quorum(let quorum) = feed { quorum } else { nil }
     }
 
     /// - Parameter deliver: It is called on the poller's own thread.
     package func start(deliver: @escaping @Sendable (Answers) -> Void) throws {
-        guard !detectors.isEmpty else { return }
         _ = try SocketThread(name: "phi-ask") { [self] in
+            var stored: ClusterPauses?
+            if case .cluster(let name, let etcd) = feed { stored = try? ClusterPauses(cluster: name, etcd: etcd) }
             while !wishes.withLock({ $0.isStopped }) {
-                let answers = poll()
+                let answers = feed.clusterName == nil ? poll() : pollCluster(stored)
                 deliver(answers)
-                sleep(answers.levels == nil ? 1 : 3)
+                sleep(answers.alertPauses == nil ? 1 : 3)
             }
+        }
+    }
+
+    /// The feed of a cluster has all else.
+    /// - Parameter stored: Nil if the cluster is read through its detectors.
+    private func pollCluster(_ stored: ClusterPauses?) -> Answers {
+        if let stored { return Answers(alertPauses: try? stored.read().ofAlerts) }
+        do {
+            var client = try ControlClient(anyOf: feed.controls)
+            return Answers(alertPauses: try client.status(within: .seconds(2)).alertPauses ?? [])
+        } catch {
+            return Answers()
         }
     }
 

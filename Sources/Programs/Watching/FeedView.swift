@@ -122,7 +122,9 @@ package final class FeedView: Sendable {
         case .rolledBack(_, _, let sentence):
             Console.note("\(sentence); the current state follows")
             hooks?.commands.forgetEvents()
+        case .allRead: hooks?.commands.noteAllRead()
         case .trouble(let trouble):
+            hooks?.commands.note(hasTrouble: trouble != nil)
             // Before the first connection, the watcher's own time limit applies.
             if isConnected { hooks?.alarm.note(canJudge: trouble == nil && hasAllLevels) }
         case .moved:

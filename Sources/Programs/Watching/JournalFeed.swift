@@ -88,6 +88,7 @@ struct JournalFeed {
                 if let carriers = present?.silentCarriers { deliver(.silentCarriers(carriers)) }
                 deliver(.trouble(nil))
             }
+            deliver(.allRead)
             _ = try read(.news, since: page.through, epoch: epoch, at: &client)
         }
     }

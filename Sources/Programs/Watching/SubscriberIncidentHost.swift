@@ -59,7 +59,7 @@ package final class SubscriberIncidentHost: IncidentHost {
                 return state.mirror.note(levels: levels)
             case .silentCarriers(let all): return state.mirror.note(silentCarriers: all)
             case .lag(let lag): Console.note("alerts: \(lag)")
-            case .unknown, .interrupted, .note, .repeated, .levels: break
+            case .unknown, .allRead, .interrupted, .note, .repeated, .levels: break
             }
             return []
         }

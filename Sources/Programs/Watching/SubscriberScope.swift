@@ -38,6 +38,7 @@ package struct SubscriberScope: Sendable {
 
     /// - Parameter scopes: By detector; nil for one that has said nothing.
     package mutating func note(scopes: [String?]) {
+        guard !scopes.isEmpty else { return }
         ofDetectors = zip(scopes, ofDetectors).map { $0 ?? $1 }
         let known = ofDetectors.compactMap(\.self)
         if known.count == ofDetectors.count { learn(AlertScope.ofSubscribers(to: known)) }

@@ -1,3 +1,4 @@
+import PhiAccrual
 import PhiClient
 import PhiCommandSupport
 import PhiEventLoop
@@ -21,6 +22,7 @@ package final class SubscriberThread: Sendable {
     ///   - onState: If given, it receives the present state before the first item.
     ///   - onLevels: If given, it learns the detector's levels before the first event, and then at least once a second.
     ///   - onJudging: Learns at least once a second whether the detector can judge.
+    ///   - onAllRead: Called whenever no further event is known.
     package convenience init(
         events: Endpoint, control: Endpoint, others: [FeedEndpoints] = [], from start: PhiEvents.Start,
         after cursor: EventCursor? = nil,
@@ -28,15 +30,20 @@ package final class SubscriberThread: Sendable {
         onState: (@Sendable (EventMessage) -> Void)? = nil,
         onLevels: (@Sendable ([String]) -> Void)? = nil,
         onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
+        onAllRead: @escaping @Sendable () -> Void = {},
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
         let wakeUp = try WakeUp()
-        @Sendable func next(of subscriber: inout FeedSubscriber) throws -> FeedSubscriber.Item? {
+        @Sendable func next(of subscriber: inout FeedSubscriber, onAllRead: () -> Void = {}) throws
+            -> FeedSubscriber.Item?
+        {
+            var timeout = Duration.zero
             while true {
-                let item = try subscriber.next(timeout: .seconds(1))
+                let item = try subscriber.next(timeout: exchange(&timeout, with: .seconds(1)))
                 if let levels = subscriber.levels { onLevels?(levels) }
                 onJudging(subscriber.detectorCanJudge)
                 if item != nil || subscriber.isStopped { return item }
+                if subscriber.isUpToDate { onAllRead() }
             }
         }
         try self.init(
@@ -59,13 +66,14 @@ package final class SubscriberThread: Sendable {
                     }
                 }
             }
-            while let item = try next(of: &subscriber) { onItem(item) }
+            while let item = try next(of: &subscriber, onAllRead: onAllRead) { onItem(item) }
         }
     }
 
     /// - Parameter onLevels: Learns the levels of the quorum before each element, once they are known.
     package convenience init(
         _ quorum: Quorum, skipsState: Bool, onLevels: (@Sendable ([String]) -> Void)? = nil,
+        onAllRead: @escaping @Sendable () -> Void = {},
         onElement: @escaping @Sendable (QuorumEvents.Element) -> Void
     )
         throws
@@ -75,6 +83,7 @@ package final class SubscriberThread: Sendable {
             while let element = try subscriber.next() {
                 if let onLevels, let levels = subscriber.levels { onLevels(levels) }
                 onElement(element)
+                if subscriber.isUpToDate { onAllRead() }
             }
         }
     }

@@ -3,6 +3,7 @@ import PhiClient
 import PhiConfiguration
 import PhiDetectorCluster
 import PhiEvents
+import PhiZeroMQ
 import Synchronization
 
 /// Where a subscriber gets its verdicts. All kinds of feed deliver the same items.
@@ -20,6 +21,8 @@ package enum VerdictFeed: Sendable {
         case unknown(json: [UInt8])
         /// Everything up to this sequence was delivered.
         case live(epoch: UInt64, sequence: UInt64)
+        /// The source has no further event at present. It comes again and again.
+        case allRead
         /// The source no longer has the events after this sequence. Its present state follows.
         case gap(after: UInt64, sentence: String)
         /// The source has lost the events after this sequence, which it had delivered. Its present state follows.
@@ -101,6 +104,11 @@ package enum VerdictFeed: Sendable {
         }
     }
 
+    /// Where the source answers requests; nowhere for a cluster that is read from etcd.
+    var controls: [Endpoint] {
+        if case .journal(_, let endpoints) = self { endpoints } else { detectors.map(\.control) }
+    }
+
     /// - Parameter deliver: It is called on the thread that is returned.
     package func subscribe(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
         var canMove = !start.others.isEmpty
@@ -128,7 +136,9 @@ package enum VerdictFeed: Sendable {
             quorum.forgetsLostNodes = start.mirrorsState
             return try SubscriberThread(
                 quorum, skipsState: start.position == .now, onLevels: start.reportOfLevels(to: deliver)
-            ) { element in
+            ) {
+                deliver(.allRead)
+            } onElement: { element in
                 switch element {
                 case .live(let epoch, let sequence): deliver(.live(epoch: epoch, sequence: sequence))
                 case .event(let event):
@@ -153,6 +163,7 @@ package enum VerdictFeed: Sendable {
                 feed.mirrorsState = start.mirrorsState
                 feed.needsVotes = { start.printed?.admits($0) ?? false }
                 feed.onDefinition = { deliver(.definition(levels: $0, id: $1)) }
+                feed.onAllRead = { deliver(.allRead) }
                 feed.onDetectors = { deliver(.trouble($0 > 0 ? nil : "\(name) has no detector")) }
                 try feed.run { item in
                     if case .problem(let problem) = item { deliver(.trouble("\(name) cannot be read: \(problem)")) }
@@ -172,6 +183,7 @@ package enum VerdictFeed: Sendable {
             states: start.printed?.wantedStates ?? .all, startingOverAfterGaps: start.mirrorsState,
             onState: start.onState, onLevels: start.reportOfLevels(to: deliver),
             onJudging: { [name] in deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
+            onAllRead: { deliver(.allRead) },
             onItem: { item in
                 switch item {
                 case .live(let epoch, _): lastEpoch.withLock { $0 = epoch }

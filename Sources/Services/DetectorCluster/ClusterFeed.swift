@@ -23,6 +23,8 @@ package struct ClusterFeed: ~Copyable {
     }
     /// If set, it gets the number of detectors that are registered, at least once a second while the feed is live.
     package var onDetectors: (@Sendable (Int) -> Void)?
+    /// If set, it is called after each batch of events, and at least once a second, while the feed is live.
+    package var onAllRead: (@Sendable () -> Void)?
     /// If set, it gets the levels and the id of the cluster before its events.
     package var onDefinition: (@Sendable (_ levels: [String], _ id: String) -> Void)?
     /// Whether the subscriber keeps a copy of the state. It then gets the whole state again after a compaction, and the state
@@ -114,7 +116,7 @@ package struct ClusterFeed: ~Copyable {
         var lastChange: Instant? = MonotonicClock.now
         var lag = LagMeter()
         try reader.watch(reader.keys.feed, after: whole, in: definition) {
-            [onDetectors, needsVotes] changes, news in
+            [onDetectors, onAllRead, needsVotes] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
             let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
@@ -132,6 +134,7 @@ package struct ClusterFeed: ~Copyable {
             if let change = changes.last { last = max(last, ClusterEvent.lastSequence(of: change.revision)) }
             (position, newest) = (last, changes.last { $0.value != nil } ?? newest)
             if !changes.isEmpty, lastChange != nil { lastChange = MonotonicClock.now }
+            if lastChange == nil { onAllRead?() }
             guard let since = lastChange,
                 last >= ClusterEvent.lastSequence(of: present) || MonotonicClock.now - since >= .seconds(1)
             else { return }

@@ -119,9 +119,11 @@ import Testing
         let timer = try bench.timers.next()
         #expect(timer.delay == .seconds(5))
         timer.fire()
+        let first = try bench.calls.next()
         let next = try HookBench(gathering: .seconds(5), cursor: bench.cursor)
         for (sequence, node) in zip(1..., ["a", "b", "c"]) { try next.receive(UInt64(sequence), of: node) }
-        let calls = bench.stop() + next.stop()
+        first.succeed()
+        let calls = [first] + bench.stop() + next.stop()
         #expect(calls.map(\.attempt) == ["1", "2"])
         #expect(calls.allSatisfy { $0.id == "7-1" && $0.input == #"[{"sequence":1},{"sequence":2}]"# + "\n" })
     }

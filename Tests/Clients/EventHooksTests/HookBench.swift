@@ -1,4 +1,5 @@
 import Foundation
+import PhiAccrual
 import PhiChildProcesses
 import PhiEventHooks
 import PhiEvents
@@ -29,11 +30,13 @@ final class HookBench: Sendable {
     let hooks: EventHooks
     let (calls, timers) = (Mailbox<Call>(), Mailbox<Timer>())
     let notes = Mailbox<String>()
+    /// The nodes that the detector has paused.
+    let paused = Mailbox<String>()
 
     /// - Parameter cursor: What an earlier watcher left in the file.
     init(
         jobs: Int = 4, retries: Int = 0, hasAfterFailure: Bool = false, gathering: Duration? = nil,
-        cursor: String? = nil
+        cursor: String? = nil, hearsOfRecoveries: Bool = true
     ) throws {
         try cursor?.write(toFile: path, atomically: false, encoding: .utf8)
         let (calls, timers, notes) = (calls, timers, notes)
@@ -46,9 +49,13 @@ final class HookBench: Sendable {
                 return (try? call.ending.next()) ?? .overtime(testTimeout)
             }
         }
-        let plan = HookPlan(
+        var plan = HookPlan(
             command: command(isAfterFailure: false), jobs: jobs, retries: retries,
             afterFailure: hasAfterFailure ? command(isAfterFailure: true) : nil, gathering: gathering)
+        plan.hearsOfRecoveries = hearsOfRecoveries
+        plan.inquiry = { [paused] suspicions in
+            suspicions.map { suspicion in paused.all.contains(suspicion.node) ? .suspended : .holds }
+        }
         let file = try CursorFile(path: path)
         hooks = EventHooks(
             plan, record: try file.read(), in: file, schedule: { timers.put(Timer(delay: $0, fire: $1)) },
@@ -66,6 +73,15 @@ final class HookBench: Sendable {
             """
         let message = try WireJSON.decode(EventMessage.self, from: json.utf8)
         hooks.receive(message, json: Array("{\"sequence\":\(sequence)}".utf8), isWanted: isWanted)
+        hooks.noteAllRead()
+    }
+
+    /// Further events may follow at once.
+    func receive(_ sequence: UInt64, of node: String, to verdict: Verdict, isWanted: Bool) throws {
+        var change = TransitionMessage(about: try NodeIdentity(group: "edge", name: node), level: "evict")
+        change.place = EventPosition(epoch: 7, sequence: sequence, previous: 0, at: Timestamp(unixNanoseconds: 0))
+        change.to = verdict
+        hooks.receive(.transition(change), json: Array("\(sequence)".utf8), isWanted: isWanted)
     }
 
     /// The next commands that start, in order of their events.

@@ -88,13 +88,13 @@ private func notice(group: String?, node: String?) throws -> EventMessage {
         #expect(ours["PHI_EVENT_GROUP"] == "edge" && ours["PHI_EVENT_NODE"] == "" && ours["PHI_EVENT_TO"] == "")
     }
     @Test func `of one command add its ID and its attempt`() throws {
-        let environment = EventMessage.environment(ofAll: [try transition()], attempt: 2)
+        let environment = EventMessage.environment(ofAll: [try transition()], attempt: 2, holds: true)
         #expect(environment["PHI_EVENT_ID"] == "7-17" && environment["PHI_EVENT_ATTEMPT"] == "2")
         #expect(environment["PHI_EVENT_COUNT"] == "1" && environment["PHI_EVENT_NODE"] == "edge-1")
     }
     @Test func `of several events hold what they have in common`() throws {
         let events = [try transition(), try transition(node: "edge-2")]
-        let environment = EventMessage.environment(ofAll: events, attempt: 1)
+        let environment = EventMessage.environment(ofAll: events, attempt: 1, holds: nil)
         #expect(environment["PHI_EVENT_COUNT"] == "2" && environment["PHI_EVENT_GROUP"] == "edge")
         #expect(environment["PHI_EVENT_NODE"] == "")
     }

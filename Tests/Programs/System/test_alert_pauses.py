@@ -92,10 +92,15 @@ def test_a_pause_at_one_detector_of_a_cluster_holds_at_all_of_them(run):
         for name in ("d1", "d2", "d3")]
     backend = start_node(run, "shop/backend", watchers)
     watchers[1].phi("pause", "shop/backend", "--for=1h", "--alerts-only", statuses=(0,))
+    for file, source in [("from-etcd", [etcd.option]), ("from-detector", ["--from", watchers[0].at["events"], "--control", watchers[0].at["control"]])]:
+        (run.folder / f"{file}.yaml").write_text(SETTINGS.replace("1s", "5s") % file)
+        run.start(run.phi, "watch", "--cluster=shop", *source, f"--notify={file}.yaml", "--state=none").line("up to date")
     backend.kill()
     for watcher in watchers:
         until("a silenced incident", lambda watcher=watcher: silenced(watcher) == ["shop/backend"], watcher.program)
         assert "backend" in watcher.phi("status", "--state=suspected")
-    await_page_of_other_node(run, "db/first", watchers, ["alerts"])
+    files = ["alerts", "from-etcd", "from-detector"]
+    await_page_of_other_node(run, "db/first", watchers, files)
     watchers[2].phi("resume", "shop/backend", statuses=(0,))
-    until("the page", lambda: "shop/backend" in paged(run, "alerts"), watchers[0].program)
+    for file in files:
+        until(f"the page in {file}", lambda file=file: "shop/backend" in paged(run, file), watchers[0].program)

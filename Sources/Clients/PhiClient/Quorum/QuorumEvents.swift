@@ -87,6 +87,9 @@ package struct QuorumSubscriber: ~Copyable {
         return Set(lists.joined()).filter { level in lists.count { $0.contains(level) } >= required }.sorted()
     }
 
+    /// Whether it has delivered all verdicts that the votes have given so far.
+    package var isUpToDate: Bool { ready.isEmpty }
+
     /// Waits for the next element; nil if `wakeUp` was signalled.
     package mutating func next() throws -> QuorumEvents.Element? {
         while ready.isEmpty {

@@ -25,6 +25,11 @@ package struct EventFilter: Hashable, Sendable {
         return states.isEmpty && admitsTransitions ? .all : WantedStates(states.union([.suspected]))
     }
 
+    /// Whether it lets the end of a suspicion pass if the node is heard again.
+    package var admitsRecoveries: Bool {
+        (from.isEmpty || from.contains(.suspected)) && (to.isEmpty || to.contains(.trusted))
+    }
+
     /// Why a kind that it names can never pass; nil if each can.
     package var contradiction: String? {
         guard !levels.isEmpty || !from.isEmpty || !to.isEmpty,

@@ -32,11 +32,15 @@ struct WatchCommand: AsyncParsableCommand {
             other. If commands are slower than events, 'phi watch' receives events more slowly, and loses none. After \
             SIGTERM or SIGINT, no more commands start, and running ones have at most --exec-timeout to end.
 
+            A command that gets no recoveries, as with --to suspected, gets a suspicion only while it holds. The command is \
+            not started or repeated once the node has been heard again, and it waits while the node is paused. Any other command \
+            gets each event, and PHI_EVENT_HOLDS says whether the node still has that verdict.
+
             If the detector is unreachable or cannot judge for --timeout, the command gets a suspicion of the node \
             phi/detector@ADDRESS, and later its recovery. If the filters leave that out, --on-failure gets the suspicion. \
             Incidents reach the command only with --kind incident. docs/how-to/run-a-command.md has the details.
 
-            With --cursor, the next 'phi watch' continues where this one ended, so the command runs at least once for each \
+            With --cursor, the next 'phi watch' continues where this one ended, so the command misses no \
             event. It runs again only for events whose command was interrupted: PHI_EVENT_ATTEMPT is then above 1, and \
             PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' exits with status 2, and the \
             next one continues from the current state. With --start, or at another detector of a cluster, it continues at once.
@@ -58,8 +62,8 @@ struct WatchCommand: AsyncParsableCommand {
 
             Examples:
             phi watch --json | jq 'select(.to == "suspected") | .node'
-            phi watch --start now --level evict --to suspected --exec './replace "$PHI_EVENT_NODE"'
-            phi watch --to suspected --exec ./page --cursor page.cursor --retry 5
+            phi watch --group web --level evict --to suspected --cursor replace.cursor --exec './replace "$PHI_EVENT_NODE"'
+            phi watch --level suspect --exec ./page --cursor page.cursor --retry 5
             phi watch --from-state suspected --to trusted --exec ./resolve
             """)
 
@@ -251,12 +255,6 @@ struct WatchCommand: AsyncParsableCommand {
         let known = try file?.read()
         let (first, (problems, report)) = (FirstProblem(), AsyncStream<Void>.makeStream())
         let (filter, text) = (try filter, format.isJSON ? nil : EventText(times: times.text()))
-        let hooks = try command.map { line in
-            try WatchHooks(
-                plan(for: line), filter: filter, text: text, record: known, in: file,
-                takesOnlySuspicions: file != nil && known == nil && start == nil && afterRevision == nil,
-                detector: cluster.cluster ?? Self.place(of: quorum), timeout: timeout)
-        }
         let feed =
             try cluster.withoutEtcd.map {
                 .journal(
@@ -265,6 +263,12 @@ struct WatchCommand: AsyncParsableCommand {
                         of: known?.cursor, prefix: EventQuery.clusterPrefix
                     ) { $0 })
             } ?? VerdictFeed(quorum, isVoting: detectors.isVoting, cluster: etcd)
+        let hooks = try command.map { line in
+            try WatchHooks(
+                plan(for: line, reading: feed), filter: filter, text: text, record: known, in: file,
+                takesOnlySuspicions: file != nil && known == nil && start == nil && afterRevision == nil,
+                detector: cluster.cluster ?? Self.place(of: quorum), timeout: timeout)
+        }
         let notifier = try await WatchNotifier(notify, reading: feed) { report.finish() }
         let view = FeedView(
             filter: filter, alertLevel: notifier?.level, text: text, hooks: hooks,
@@ -303,12 +307,21 @@ struct WatchCommand: AsyncParsableCommand {
         }
     }
 
-    private func plan(for line: String) throws -> HookPlan {
+    private func plan(for line: String, reading feed: VerdictFeed) throws -> HookPlan {
         let output = try CommandOutput(receive: Console.passOn)
-        return HookPlan(
+        var plan = HookPlan(
             command: HookPlan.shell(line, timeLimit: execTimeout, output: output), jobs: jobs, retries: retry,
             afterFailure: onFailure.map { HookPlan.shell($0, timeLimit: execTimeout, output: output) },
             gathering: gather)
+        let others = try alternatives.map { $0.control }
+        plan.hearsOfRecoveries = try filter.admitsRecoveries
+        plan.inquiry = { feed.standings(of: $0, others: others) }
+        return plan
+    }
+
+    /// The detectors of a cluster, if the watcher follows one of them at a time.
+    private var alternatives: [FeedEndpoints] {
+        get throws { cluster.cluster == nil ? try detectors.alternatives(with: keys) : [] }
     }
 
     private static func place(of quorum: Quorum) -> String {
@@ -329,8 +342,7 @@ struct WatchCommand: AsyncParsableCommand {
         start.reportsLevels = !view.neededLevels.isEmpty
         if record?.cursor != nil, hooks?.followsPauses == true { start.onState = { view.recall($0) } }
         var feed = feed
-        let alternatives = cluster.cluster == nil ? try detectors.alternatives(with: keys) : []
-        let ordered = alternatives.preferringLog(of: start.cursor) { $0.control }
+        let ordered = try alternatives.preferringLog(of: start.cursor) { $0.control }
         if let first = ordered.first {
             feed = .detector(try VantagePoint(events: first.events, control: first.control))
             start.others = Array(ordered.dropFirst())

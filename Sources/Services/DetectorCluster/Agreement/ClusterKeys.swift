@@ -33,6 +33,7 @@ struct ClusterKeys: Sendable {
     func member(_ name: String) -> String { "\(prefix)members/\(name)" }
     /// Says when a detector stopped cleanly. It is deleted when the detector is back, or is no member any more.
     func stop(of detector: String) -> String { "\(prefix)stopped/\(detector)" }
+    var pauses: KeyRange { .below(prefix + "pauses/") }
     func record(_ name: SharedRecord.Name) -> String { prefix + name.key }
     var detectors: KeyRange { .below(prefix + "detectors/") }
     /// Holds a `Registration`. It is deleted with the detector's lease of 5 s, or when the detector stops.
