@@ -101,7 +101,7 @@ def endings(run: Run) -> None:
     for target, number, status in [("lead", signal.SIGKILL, -9), ("lead", signal.SIGTERM, 0), ("guard", signal.SIGKILL, 1), ("lead", signal.SIGSTOP, None)]:
         etcd.call("kv/deleterange", **below(PREFIX + "candidates/"))  # saves the wait for the lease of a killed process
         before = len(jobs(run))
-        lead = subprocess.Popen([*line, f"--exec={JOB}"], cwd=run.folder, stdout=stalled, stderr=stalled)
+        lead = subprocess.Popen([*line, "--stop-timeout=3s", f"--exec={JOB}"], cwd=run.folder, stdout=stalled, stderr=stalled)
         run.callback(lead.wait)
         run.callback(lead.kill)
         parent = until("the job", lambda before=before: jobs(run)[before:])[-1][3]
@@ -236,6 +236,12 @@ def between(begin: Callable[[], None], end: Callable[[], None] = lambda: None) -
     end()
 
 
+@contextlib.contextmanager
+def stopping(machine: Machine, fault: contextlib.AbstractContextManager[None]) -> Iterator[None]:
+    with between(machine.leads[-1].terminate, machine.start_lead), fault:
+        yield
+
+
 def faults(world: World, leader: Machine) -> list[dict[str, Callable[[], contextlib.AbstractContextManager[None]]]]:
     """Those of etcd, of a detector, and of the leader's machine."""
     run, etcd, number = world.run, world.etcd, world.run.random.randrange(len(world.detectors))
@@ -256,6 +262,9 @@ def faults(world: World, leader: Machine) -> list[dict[str, Callable[[], context
         "leader cut from detectors": lambda: cut(leader.to_detectors),
         "leader frozen": lambda: frozen(leader.beat, leader.leads[-1]),
         "'phi lead' killed": lambda: between(leader.start_lead),
+        "'phi lead' stopped": lambda: between(leader.leads[-1].terminate, leader.start_lead),
+        "'phi lead' stopped, and cut from etcd": lambda: stopping(leader, cut(leader.to_etcd)),
+        "'phi lead' stopped, and cut from detectors": lambda: stopping(leader, cut(leader.to_detectors)),
     }]
 
 
@@ -296,6 +305,44 @@ def lives(run: Run) -> None:
           f"{len(times)} deaths in the feed, {quantile(times, 0.5):.1f} s (p50) and {max(times):.1f} s (max) after the faults ended")
 
 
+def handovers(run: Run) -> None:
+    """the leader is stopped as in a deploy, also together with its 'phi beat', and beside a 'phi lead' of the last release"""
+    etcd = Etcd(run, 1)
+    detector = HTTPDetector(run, "--cluster=shop", etcd.option, SLOW)
+    programs = {"a": run.phi, "b": run.phi} | ({} if run.short else {"c": run.phi, "old": str(earlier_program(run.folder / "source"))})
+    job = """exec 9>>lock; flock -n 9 && state=alone || state=overlap; trap 'sleep 3; date +%s.%N >>ends; exit' TERM
+echo "$state $PHI_LEADER $PHI_LEADER_TOKEN $PPID $(date +%s.%N)" >>jobs; sleep 3600 & wait"""
+    ends = run.folder / "ends"
+    ends.touch()
+
+    def lead(name: str) -> Program:
+        program: Program = run.start(programs[name], "lead", "--cluster=shop", etcd.option, "--group=g", f"--node={name}", f"--exec={job}")
+        return program
+
+    beats, leads, gaps = {name: detector.beat(f"g/{name}") for name in programs}, {name: lead(name) for name in programs}, []
+    for turn in range(1 if run.short else 16):
+        until("all candidates", lambda: etcd.count(PREFIX + "candidates/") == etcd.count(PREFIX + "present/") == len(programs))
+        name = until("a job", lambda turn=turn: jobs(run)[turn:])[0][1]
+        finished, with_beat = len(ends.read_text().split()), turn % 5 == 4
+        leads[name].terminate()
+        if with_beat:
+            beats[name].stop()
+        leads[name].wait(120)
+        successor = until("the next job", lambda turn=turn: jobs(run)[turn + 1:])[0]
+        if not with_beat and name != "old":
+            run.expect(len(ends.read_text().split()) == finished + 1, f"the job of {name} has finished")
+            if successor[1] != "old":
+                gaps.append(float(successor[4]) - float(ends.read_text().split()[-1]))
+                run.expect(not any("the command starts in" in line for _, line in leads[successor[1]].lines[-3:]), "the next job does not wait")
+        if with_beat:
+            beats[name] = detector.beat(f"g/{name}")
+        leads[name] = lead(name)
+    print(f"  {len(jobs(run))} jobs; {len(gaps)} planned handovers left gaps of {min(gaps):.2f} to {max(gaps):.2f} s")
+    run.expect(all(each[0] == "alone" for each in jobs(run)), "no two jobs overlap")
+    run.expect(run.short or max(gaps) <= 2, "a planned handover leaves a gap of at most 2 s")
+    check_tokens(run, [(int(each[2]), each[1]) for each in jobs(run)])
+
+
 def upgrade(run: Run) -> None:
     """a cluster of the last release is upgraded one detector at a time, and then its leader dies"""
     present, run.phi = run.phi, str(earlier_program(run.folder / "source"))
@@ -320,4 +367,4 @@ def upgrade(run: Run) -> None:
     check_tokens(run, [(int(job[2]), job[1]) for job in jobs(run)])
 
 
-Run(__doc__).main(endings, readers, lives, upgrade)
+Run(__doc__).main(endings, readers, handovers, lives, upgrade)

@@ -60,9 +60,14 @@ package final class GuardedJob: Sendable {
         close(pipe.writing)
     }
 
-    /// Replaces the deadline. It has no effect once the job has begun to stop. Never blocks.
-    package func extend(to deadline: Instant) {
-        withUnsafeBytes(of: deadline.nanoseconds) { _ = write(pipe.writing, $0.baseAddress, $0.count) }
+    /// Replaces the deadline. It has no effect once a deadline has passed. Never blocks.
+    package func extend(to deadline: Instant) { send(deadline.nanoseconds) }
+
+    /// Sends SIGTERM now. The job may still run until its deadline and the stop timeout are over.
+    package func askToFinish() { send(JobGuard.requestToFinish) }
+
+    private func send(_ message: Int64) {
+        withUnsafeBytes(of: message) { _ = write(pipe.writing, $0.baseAddress, $0.count) }
     }
 
     package func stop() { extend(to: Instant(nanoseconds: SystemClock.boot)) }

@@ -24,6 +24,9 @@ struct LeadCommand: AsyncParsableCommand {
             of the command, so a second 'phi lead' for the same node and job waits. To run several commands on the leader, give each \
             its own --job. If the leader's last 'phi lead' ends, or loses etcd for ten seconds, another node leads.
 
+            If you stop 'phi lead' while it holds its claim, SIGKILL waits for up to --stop-timeout, as long as the node still \
+            leads and reaches etcd. The next leader then starts its command at once.
+
             Example: phi lead --cluster shop --etcd http://127.0.0.1:2379 --group cron --node cron-1 --exec ./scheduler
             """)
 
@@ -47,6 +50,11 @@ struct LeadCommand: AsyncParsableCommand {
                 + "With less than the default of 8s, the command of a former leader may still run.",
             valueName: "duration"), transform: { text in try Parsing.explained { try Duration(parsing: text) } })
     var startDelay: Duration?
+    @Option(
+        help: ArgumentHelp(
+            "With --node: how long the command may take to finish when 'phi lead' is stopped (default 30s).",
+            valueName: "duration"), transform: Parsing.duration)
+    var stopTimeout: Duration?
     @Flag(help: "With --node: when the command ends by itself, give up the lead and exit.")
     var resign = false
     @Flag(help: "Print one JSON object per line, as in a pipe.")
@@ -61,7 +69,10 @@ struct LeadCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try Parsing.explained { try NodeIdentity(group: group, name: node ?? "any") }
         if node != nil, command == nil { throw ValidationError("--node says where the command runs: add --exec") }
-        let optionsOfNode = [("--resign", resign), ("--start-delay", startDelay != nil), ("--job", job != nil)]
+        let optionsOfNode = [
+            ("--resign", resign), ("--start-delay", startDelay != nil), ("--stop-timeout", stopTimeout != nil),
+            ("--job", job != nil),
+        ]
         if node == nil, let (option, _) = optionsOfNode.first(where: \.1) {
             throw ValidationError("\(option) is about the command of one node: add --node and --exec")
         }

@@ -49,10 +49,11 @@ struct LeadRun {
             switch input {
             case .stop:
                 isStopping = true
-                job?.processes.stop()
+                apply(
+                    leadership.beginPlannedStop(
+                        within: options.stopTimeout ?? Leadership.timeToFinish, at: BootClock.now))
             case .jobEnded(let how):
-                if let leader = job.take()?.leader, !isStopping { noteEnd(how, of: leader) }
-            case _ where isStopping: break
+                if let leader = job.take()?.leader { noteEnd(isStopping ? .stopped : how, of: leader) }
             case .feed(.answer(let leader, let claim, let asked)):
                 problems = ReportedProblems()
                 apply(leadership.receive(leader, claim: claim, asked: asked, at: BootClock.now))
@@ -64,6 +65,7 @@ struct LeadRun {
             }
             jobState.value.withLock {
                 $0.spentToken = leadership.spentToken
+                $0.endedToken = leadership.endedToken
                 $0.hasFailed = ending?.isFailure == true
             }
             if job == nil, isStopping || ending != nil { break }
@@ -94,6 +96,7 @@ struct LeadRun {
             case .giveWay(let other): Console.note(reason(toWaitFor: other).escapingControls)
             case .start(let leader, let deadline): start(for: leader, until: deadline)
             case .extend(let deadline): job?.processes.extend(to: deadline)
+            case .askToFinish: job?.processes.askToFinish()
             case .stop: job?.processes.stop()
             }
         }

@@ -222,6 +222,7 @@ struct ClusterMember: Sendable {
         var known: [KeyChange] = []
         var detectorsChanged = false
         for change in changes {
+            waits.failedJobs.note(change, in: view, at: now)
             guard let meaning = view.apply(change) else { continue }
             known.append((meaning, change))
             switch meaning {
@@ -270,6 +271,7 @@ struct ClusterMember: Sendable {
         notices.advance(to: now)
         requests += notices.heardAgain.contradictedNodes.map(ClusterLink.Request.reportSilence)
         pendingGroups.formUnion(waits.lostCandidates.keys)
+        pendingGroups.formUnion(waits.failedJobs.advance(to: now))
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
         for node in waits.due.filter({ $0.value <= now }).keys.sortedByName() { examineSoon(node) }
@@ -320,6 +322,7 @@ struct NodeWaits: Sendable {
     var orphans: [NodeIdentity: Instant] = [:]
     /// Since when the leaders of these groups have had no candidate for the terms that they claimed.
     var lostCandidates: [GroupName: Instant] = [:]
+    var failedJobs = JobFailures()
     /// When to look for what is due.
     var nextSweep = Instant(nanoseconds: .min)
     var answers = OwnAnswers()

@@ -86,15 +86,19 @@ struct ClusterIncidents: Sendable {
     /// - Parameters:
     ///   - view: Nil while the detector takes no part in its cluster.
     ///   - ownCarriers: Those that this detector finds silent, if it judges alone.
-    mutating func state(in view: ClusterView?, ownCarriers: [Carrier]?) -> [IncidentTracker.Input] {
-        var inputs = view.map { warnings(ofLeadersIn: $0) } ?? []
+    mutating func state(in view: ClusterView?, failedJobs: JobFailures, ownCarriers: [Carrier]?) -> [IncidentTracker
+        .Input]
+    {
+        var inputs = view.map { warnings(ofLeadersIn: $0, after: failedJobs) } ?? []
         if let carriers = ownCarriers ?? view?.agreedSilentCarriers { inputs.append(.silentCarriers(carriers)) }
         return inputs
     }
 
     /// The warnings about jobs that their leaders may not run, and the ends of earlier ones.
-    private mutating func warnings(ofLeadersIn view: ClusterView) -> [IncidentTracker.Input] {
-        let sentences = IdleJobs.warnings(in: view)
+    private mutating func warnings(ofLeadersIn view: ClusterView, after failures: JobFailures) -> [IncidentTracker
+        .Input]
+    {
+        let sentences = IdleJobs.warnings(in: view, after: failures)
         return exchange(&unclaimed, with: Set(sentences.keys)).union(sentences.keys).sorted().map {
             .health(.unclaimedLead, about: $0.description, sentences[$0])
         }

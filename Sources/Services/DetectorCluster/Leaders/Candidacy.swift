@@ -4,8 +4,8 @@ import PhiAccrual
 package enum Claim: Hashable, Sendable {
     /// The process claims nothing: it is no candidate, another node leads, or it may not write.
     case none
-    /// The job may run with this token.
-    case own(token: Int64)
+    /// The job may run with this token. If it follows a job that is known to have ended, it need not wait.
+    case own(token: Int64, followsEndedJob: Bool = false)
     /// The next answer will tell.
     case pending
     case taken(by: Candidate)
@@ -31,6 +31,10 @@ struct Candidacy<Store: ClusterStore> {
     private let etcd: Store
     private var lease: Int64?
     private var nextRenewal = Instant(nanoseconds: .min)
+    /// The revision at which it wrote its own key.
+    private var registration = Int64.max
+    /// Of the last claim that was granted. It is kept, because etcd may compact the revisions that show it.
+    private var succession: (token: Int64, followsEndedJob: Bool)?
 
     /// Longer than `Leadership.validity`, so that no job is taken from a leader that could still run it.
     private static var leaseSeconds: Int { 10 }
@@ -66,20 +70,24 @@ struct Candidacy<Store: ClusterStore> {
     }
 
     /// Call it when the job is gone. Without it, the next leader waits for the end of the lease.
-    /// - Parameter isClean: False if the job has failed. The detectors then warn if no other job follows.
-    mutating func withdraw(isClean: Bool) {
+    /// - Parameters:
+    ///   - isClean: False if the job has failed. The detectors then warn if no other job follows.
+    ///   - endedToken: As in `Leadership`.
+    mutating func withdraw(isClean: Bool, endedToken: Int64?) {
         guard let lease = lease.take() else { return }
         do {
-            if isClean { try markClaimAsStopped() }
+            if isClean { try markClaimAsStopped(endedToken: endedToken) }
             try etcd.revoke(lease)
         } catch {}
     }
 
-    private func markClaimAsStopped() throws(EtcdError) {
+    private func markClaimAsStopped(endedToken: Int64?) throws(EtcdError) {
         let leader = Stored<LeaderRecord>(try etcd.read(keys.leader(group), at: 0).version)
         let claim = Stored<Candidate>(try etcd.read(claimKey, at: 0).version)
         guard var own = claim.value, own.id == candidate.id, leader.isClaimed(by: claim) else { return }
         own.stopped = true
+        // A process that has not started its job yet may still be waiting for an earlier job to end.
+        if let endedToken, endedToken == claim.token ?? leader.token { own.ended = true }
         _ = try etcd.commit(
             Transaction(
                 conditions: [
@@ -107,15 +115,35 @@ struct Candidacy<Store: ClusterStore> {
                 operations: [.touch(keys.leader(group)), .put(claimKey, json: candidate)]))
         let id = if let lease { lease } else { try etcd.grantLease(0, seconds: Self.leaseSeconds).id }
         lease = id
-        _ = try etcd.commit(Transaction(operations: [.put(ownKey, json: candidate, lease: id)]))
+        registration = try etcd.commit(Transaction(operations: [.put(ownKey, json: candidate, lease: id)])) ?? .max
     }
 
-    private func claimJob(under leader: Stored<LeaderRecord>, as ownClaim: Candidate, spentToken: Int64?)
+    private mutating func grant(_ claim: Stored<Candidate>, under leader: Stored<LeaderRecord>) -> Claim {
+        guard let token = claim.token ?? leader.token else { return .pending }
+        if succession?.token != token {
+            succession = (token, (try? followsEndedJob(claim, under: leader)) ?? false)
+        }
+        return .own(token: token, followsEndedJob: succession?.followsEndedJob == true)
+    }
+
+    /// Whether the claim before this one says that its job has ended, and no other job can have started since.
+    ///
+    /// A process that may only read runs its job without a claim, so no other node must have led in between. A restore of etcd can
+    /// bring back an old claim, so this process must have been a candidate when that job ended, and the tokens must be of one epoch.
+    private func followsEndedJob(_ claim: Stored<Candidate>, under leader: Stored<LeaderRecord>) throws(EtcdError)
+        -> Bool
+    {
+        let former = Stored<Candidate>(try etcd.read(claimKey, at: claim.revision - 1).version)
+        guard former.value?.ended == true, former.revision > registration else { return false }
+        if leader.revision < former.revision { return true }
+        let formerLeader = Stored<LeaderRecord>(try etcd.read(keys.leader(group), at: leader.revision - 1).version)
+        return formerLeader.exists && formerLeader.revision < former.revision
+            && formerLeader.value?.tokenOffset == leader.value?.tokenOffset
+    }
+
+    private mutating func claimJob(under leader: Stored<LeaderRecord>, as ownClaim: Candidate, spentToken: Int64?)
         throws(EtcdError) -> Claim
     {
-        func granted(by claim: Stored<Candidate>) -> Claim {
-            (claim.token ?? leader.token).map(Claim.own) ?? .pending
-        }
         let claim = Stored<Candidate>(try etcd.read(claimKey, at: 0).version)
         var write = Transaction(
             conditions: [
@@ -124,15 +152,15 @@ struct Candidacy<Store: ClusterStore> {
             ], operations: [.put(claimKey, json: ownClaim)])
         guard leader.isClaimed(by: claim) else {
             guard let revision = try etcd.commit(write) else { return .pending }
-            return granted(by: Stored(value: ownClaim, revision: revision))
+            return grant(Stored(value: ownClaim, revision: revision), under: leader)
         }
 
         if let holder = claim.value, holder.id != candidate.id {
             let key = keys.candidate(holder.id, in: group)
             if try etcd.read(key, at: 0).version != nil { return .taken(by: holder) }
             write.conditions.append(.revision(of: key, is: 0))
-        } else if claim.value != nil, granted(by: claim) != spentToken.map(Claim.own) {
-            return granted(by: claim)
+        } else if claim.value != nil, claim.token ?? leader.token != spentToken {
+            return grant(claim, under: leader)
         }
         if candidate.job == nil { write.operations.append(.touch(keys.leader(group))) }
         _ = try etcd.commit(write)

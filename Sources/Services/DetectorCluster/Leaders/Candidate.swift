@@ -21,6 +21,8 @@ package struct Candidate: Codable, Hashable, Sendable {
 
     /// Only in a claim: true if the process has ended as it should. Nil stands for false.
     var stopped: Bool?
+    /// Only in a claim that is stopped: true if its job had started, and all its processes are gone. Nil stands for false.
+    var ended: Bool?
     /// Only in a claim: true if the lead has moved on although no other node had a candidate. Nil stands for false.
     var displaced: Bool?
     /// Only in the claim of a named job.

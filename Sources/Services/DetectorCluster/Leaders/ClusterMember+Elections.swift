@@ -3,7 +3,7 @@ import PhiAccrual
 // Who leads each group.
 
 extension ClusterMember {
-    /// If no other node has a candidate, the leader has this long to start `phi lead` again. The next node may run no job at all.
+    /// The leader has this long to start `phi lead` again, if the next node may run no job at all, or one that has failed there too.
     private static var timeToRestart: Duration { .seconds(15) }
     /// etcd limits the operations of a transaction. The next write deletes further claims.
     private static var maxClaimsPerWrite: Int { 10 }
@@ -30,7 +30,8 @@ extension ClusterMember {
             group.present[node]?.revision == leader.since
         {
             if let since = waits.lostCandidates[name] { return passingOn(from: node, idleFor: now - since, definition) }
-            if let successor = view.candidateForFailedJob(in: name) ?? view.returningCandidate(in: name) {
+            let forFailedJob = view.candidateForFailedJob(in: name, after: waits.failedJobs)
+            if let successor = forFailedJob ?? view.returningCandidate(in: name) {
                 return handingOver(from: node, to: successor, definition)
             }
             // A snapshot may have a leader that has died since. Its owners know.
@@ -51,8 +52,10 @@ extension ClusterMember {
         -> Transaction?
     {
         let name = GroupName(former.group)
-        if let successor = view.firstCandidate(in: name) { return handingOver(from: former, to: successor, definition) }
-        guard time >= Self.timeToRestart else { return nil }
+        let hasHadTime = time >= Self.timeToRestart
+        let successor = view.successor(in: name, avoiding: hasHadTime ? JobFailures() : waits.failedJobs)
+        if let successor { return handingOver(from: former, to: successor, definition) }
+        guard hasHadTime else { return nil }
         var write = Transaction(conditions: [isLeaderUnchanged(name)])
         if let (job, stored) = view.groups[name]?.latestClaim, var claim = stored.value {
             claim.displaced = true

@@ -20,7 +20,7 @@ extension ClusterView {
     }
 
     /// Of the candidates that are wanted, the one whose node has been present longest.
-    func firstCandidate(in name: GroupName, where isWanted: (Candidate) -> Bool = { _ in true }) -> Successor? {
+    private func firstCandidate(in name: GroupName, where isWanted: (Candidate) -> Bool) -> Successor? {
         let present = (candidates[name] ?? [:]).values.filter(isWanted).compactMap { candidate -> Successor? in
             guard let node = try? NodeIdentity(group: name.description, name: candidate.node), presence(of: node) != 0
             else { return nil }
@@ -29,18 +29,29 @@ extension ClusterView {
         return present.min { (presence(of: $0.node), $0.candidate.id) < (presence(of: $1.node), $1.candidate.id) }
     }
 
-    /// A candidate for a job that has failed on the leader, on a node that can run the leader's other jobs too.
-    func candidateForFailedJob(in name: GroupName) -> Successor? {
+    /// The first candidate, unless its job has just failed on the leader, and has failed on its own node too.
+    func successor(in name: GroupName, avoiding failures: JobFailures) -> Successor? {
+        firstCandidate(in: name) { !failures.includes($0, in: name) || !hasFailedOnLeader($0.jobName, in: name) }
+    }
+
+    /// A candidate for a job that has failed on the leader, on a node that can run the leader's other jobs too, and on which
+    /// the job has not failed as well.
+    func candidateForFailedJob(in name: GroupName, after failures: JobFailures) -> Successor? {
         guard let group = groups[name], let leader = group.leader.value else { return nil }
         let jobsByNode = Dictionary(grouping: (candidates[name] ?? [:]).values, by: \.node).mapValues {
             Set($0.map(\.jobName))
         }
         let kept = jobsByNode[leader.node] ?? []
         return firstCandidate(in: name) { candidate in
-            guard !kept.contains(candidate.jobName), let claim = group.claims[candidate.jobName] else { return false }
-            let hasFailed = group.leader.isClaimed(by: claim) && claim.value?.stopped != true
-            return hasFailed && kept.isSubset(of: jobsByNode[candidate.node] ?? [])
+            !kept.contains(candidate.jobName) && hasFailedOnLeader(candidate.jobName, in: name)
+                && !failures.includes(candidate, in: name) && kept.isSubset(of: jobsByNode[candidate.node] ?? [])
         }
+    }
+
+    /// - Precondition: The leader has no process for the job.
+    private func hasFailedOnLeader(_ job: JobName, in name: GroupName) -> Bool {
+        guard let group = groups[name], let claim = group.claims[job] else { return false }
+        return group.leader.isClaimed(by: claim) && claim.value?.stopped != true
     }
 
     /// A candidate on the node that has lost the lead only because it had none, if no process has claimed a job since.

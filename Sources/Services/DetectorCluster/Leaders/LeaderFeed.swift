@@ -15,6 +15,8 @@ package struct LeaderFeed: ~Copyable {
     package struct JobState: Sendable {
         /// As `Leadership.spentToken`.
         package var spentToken: Int64?
+        /// As `Leadership.endedToken`.
+        package var endedToken: Int64?
         package var hasFailed = false
 
         package init() {}
@@ -33,7 +35,7 @@ package struct LeaderFeed: ~Copyable {
     /// - Throws: If the cluster has no leaders.
     package func run(for candidate: Candidate?, job: () -> JobState, deliver: (Item) -> Void) throws {
         var candidacy = candidate.map { Candidacy($0, in: GroupName(group), keys: reader.keys, etcd: reader.etcd) }
-        defer { candidacy?.withdraw(isClean: !job().hasFailed) }
+        defer { candidacy?.withdraw(isClean: !job().hasFailed, endedToken: job().endedToken) }
         @discardableResult func ask() throws(EtcdError) -> Int64 {
             let asked = BootClock.now
             let (version, revision) = try reader.etcd.read(key)

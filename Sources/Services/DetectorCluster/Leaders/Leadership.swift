@@ -13,6 +13,9 @@ package struct Leader: Hashable, Sendable {
 /// An answer is valid for `validity` from when it was requested, and a job runs only on a valid answer. So the job of a former leader
 /// is gone `validity + stopTimeout` after the next election, even if it cannot learn of that. The next job waits longer than this.
 /// The machines compare no clocks. With the claims of a `Candidacy`, each token is used for only one job.
+///
+/// At a planned stop, the job gets SIGTERM, but its deadline is still extended. So it has longer to finish, and the same bound holds.
+/// Its claim then says that it has ended, and the next job need not wait.
 package struct Leadership: Sendable {
     package enum Action: Hashable, Sendable {
         /// Nil if no node of the group is present.
@@ -28,6 +31,8 @@ package struct Leadership: Sendable {
         /// The leader has the token of the job.
         case start(Leader, until: Instant)
         case extend(until: Instant)
+        /// The job gets SIGTERM, and keeps its deadline.
+        case askToFinish
         case stop
     }
     /// The time in which etcd gave the same answer without a gap.
@@ -54,8 +59,10 @@ package struct Leadership: Sendable {
 
     /// Long enough to turn from a member of etcd that hangs to the next one, and for etcd's own election.
     package static let validity = Duration.seconds(5)
-    /// From SIGTERM to SIGKILL.
+    /// From the job's deadline to SIGKILL.
     package static let stopTimeout = Duration.seconds(2)
+    /// From SIGTERM to SIGKILL at a planned stop. Kubernetes waits as long for a pod.
+    package static let timeToFinish = Duration.seconds(30)
     /// With a second to spare for a busy machine.
     package static let safeStartDelay = validity + stopTimeout + .seconds(1)
 
@@ -70,6 +77,11 @@ package struct Leadership: Sendable {
     private var usedToken: Int64?
     /// The token of the last job that had to stop. A write of that job may still be under way, so the next job needs a higher one.
     package private(set) var spentToken: Int64?
+    /// The latest deadline of the job; nil unless a planned stop has begun.
+    private var lastDeadline: Instant?
+
+    /// The token of the last job, once all its processes are gone.
+    package var endedToken: Int64? { job == .none ? usedToken : nil }
 
     /// - Parameter node: The node whose job this is. Nil: a job runs for each leader, and does not wait.
     package init(hasJob: Bool, node: String?, startDelay: Duration = safeStartDelay) {
@@ -88,11 +100,21 @@ package struct Leadership: Sendable {
             }
             self.span?.leader = leader
             self.span?.lastAsked = asked
-            if job == .running { actions.append(.extend(until: asked + Self.validity)) }
+            if job == .running { actions.append(.extend(until: min(asked + Self.validity, lastDeadline ?? .never))) }
         } else {
             actions += stopJob() + beginSpan(of: leader, claim: claim, asked: asked, at: now)
         }
         return actions + advance(to: now)
+    }
+
+    /// The program is about to end, so no job starts any more. A job that holds its claim has this time from SIGTERM to SIGKILL.
+    package mutating func beginPlannedStop(within time: Duration, at now: Instant) -> [Action] {
+        guard lastDeadline == nil else { return [] }
+        let deadline = now + time - Self.stopTimeout
+        lastDeadline = deadline
+        let actions = expire(at: now)
+        guard job == .running, hasClaim, let span else { return actions + stopJob() }
+        return [.askToFinish, .extend(until: min(span.end, deadline))]
     }
 
     /// Whether this process holds the claim of its job.
@@ -104,9 +126,7 @@ package struct Leadership: Sendable {
     package mutating func advance(to now: Instant) -> [Action] {
         let actions = expire(at: now)
         guard job == .none, let span, var leader = span.leader, let token = span.tokenOfJob, isJobDue(in: span),
-            now - span.began >= startDelay,
-            // A restore of etcd may have returned the lead to the former leader before its answer expired.
-            startDelay == .zero || span.lastAsked >= span.began + min(startDelay, Self.validity)
+            hasWaited(in: span, at: now)
         else { return actions }
         job = .running
         usedToken = token
@@ -120,15 +140,25 @@ package struct Leadership: Sendable {
     /// - Returns: Whether it has ended by itself while it should run. It then does not start again in this term.
     package mutating func noteEndOfJob(wasStopped: Bool) -> Bool {
         defer { job = .none }
-        if job == .running, wasStopped {
+        // After a planned stop, the claim must keep its token, so that it can say that the job has ended.
+        if job == .running, wasStopped, lastDeadline == nil {
             span?.hasStartedJob = false
             spentToken = usedToken
         }
         return job == .running && !wasStopped
     }
 
+    private func delay(in span: Span) -> Duration { span.claim.followsEndedJob ? .zero : startDelay }
+
+    private func hasWaited(in span: Span, at now: Instant) -> Bool {
+        let delay = delay(in: span)
+        // A restore of etcd may have returned the lead to the former leader before its answer expired.
+        return delay == .zero || now - span.began >= delay && span.lastAsked >= span.began + min(delay, Self.validity)
+    }
+
     private func isJobDue(in span: Span) -> Bool {
-        guard hasJob, let leader = span.leader, node.map({ $0.utf8.elementsEqual(leader.node.utf8) }) ?? true,
+        guard hasJob, lastDeadline == nil, let leader = span.leader,
+            node.map({ $0.utf8.elementsEqual(leader.node.utf8) }) ?? true,
             !span.isRefused, !span.hasStartedJob
         else { return false }
         return span.claim == .none || span.claim.ownToken.map { $0 > usedToken ?? .min } == true
@@ -145,7 +175,7 @@ package struct Leadership: Sendable {
         highest = leader ?? highest
         var actions: [Action] = isNews ? [.announce(leader)] : []
         if case .taken(let holder) = claim { actions.append(.giveWay(to: holder)) }
-        if isJobDue(in: new), startDelay > .zero { actions.append(.wait(startDelay)) }
+        if isJobDue(in: new), delay(in: new) > .zero { actions.append(.wait(startDelay)) }
         return actions
     }
 
@@ -164,5 +194,6 @@ package struct Leadership: Sendable {
 }
 
 extension Claim {
-    fileprivate var ownToken: Int64? { if case .own(let token) = self { token } else { nil } }
+    fileprivate var ownToken: Int64? { if case .own(let token, _) = self { token } else { nil } }
+    fileprivate var followsEndedJob: Bool { if case .own(_, followsEndedJob: true) = self { true } else { false } }
 }

@@ -290,7 +290,8 @@ struct ClusterPart: Sendable {
         effects.incidents += ClusterIncidents.blindness(ofCluster: member, status, etcdHealth, time: time)
         let view = participation.takesPart ? member.view : nil
         participation.status.silentCarriers = view?.agreedSilentCarriers
-        effects.incidents += incidents.state(in: view, ownCarriers: isAlone ? condition.silentCarriers : nil)
+        effects.incidents += incidents.state(
+            in: view, failedJobs: member.waits.failedJobs, ownCarriers: isAlone ? condition.silentCarriers : nil)
         noteProblems()
     }
 

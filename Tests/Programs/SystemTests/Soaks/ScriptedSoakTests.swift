@@ -91,7 +91,7 @@ extension SystemTests.Soaks {
         .enabled(
             if: ["/usr/bin/etcd", "/usr/bin/etcdctl"].allSatisfy(FileManager.default.fileExists),
             "needs etcd: run tools/setup --all-tests"),
-        arguments: ["endings", "readers", "lives"])
+        arguments: ["endings", "readers", "handovers", "lives"])
     func `jobs end with their leaders, and readers outlast a restore of etcd`(part: String) async throws {
         try await runScript(of: .leaders, part: part)
     }

@@ -33,12 +33,18 @@ struct LeadJudge {
 
     /// A lease, a timeout, the time to restart `phi lead`, the wait of the warning, and the start of a job.
     static let timeToAct = 70
+    /// For so many seconds after a job's last failure, a warning about it may stay open.
+    private static let calmTime = 400
 
     private(set) var breaches: Set<Breach> = []
     /// For how many seconds each state has lasted that must not last, by the name of the job.
     private var durations: [String?: [Breach: Int]] = [:]
     private var lastFault = 0
     private var lastToken: Int64?
+    /// By job, how often a leader has lost its process, and in which second it last did.
+    private var losses: [String?: (count: Int, last: Int)] = [:]
+    private var formerlyLeading: String?
+    private var lost: Set<ObjectIdentifier> = []
     /// For each process, how many of its starts were examined.
     private var examinedStarts: [ObjectIdentifier: Int] = [:]
     private var tokensByJob: [String?: [Int64]] = [:]
@@ -70,6 +76,7 @@ struct LeadJudge {
         let candidates = scene.processes.filter(\.service.claims)
         let formerlyServing = exchange(&serving, with: scene.processes.filter(\.servesJob))
         followOnlyWorker(among: candidates, in: scene)
+        countLosses(in: scene)
         let byJob = Dictionary(grouping: candidates.isEmpty ? scene.processes : candidates, by: \.service.job)
         for (job, processes) in byJob { examine(job, of: processes, in: scene) }
         guard !candidates.isEmpty else { return }
@@ -84,10 +91,25 @@ struct LeadJudge {
             guard let holder = processes.first(where: \.servesJob) else { return false }
             return !processes.contains { $0.isAlive && $0.waits(behindOtherCommandOf: holder) }
         }
-        forbid(.needlessWarning, areAllServed && scene.isWarned, for: 20, in: scene)
+        forbid(.needlessWarning, areAllServed && scene.isWarned && !keepsFailing(in: scene), for: 20, in: scene)
         for process in formerlyServing where !process.servesJob && process.isWorking {
             if scene.heardNodes.contains(process.node), scene.second - lastFault > 30 { breaches.insert(.lostJob) }
         }
+    }
+
+    /// Whether the leaders have lost a process of one job more than once, and lately. A warning may then stay open although it runs now.
+    private func keepsFailing(in scene: Scene) -> Bool {
+        losses.values.contains { $0.count > 1 && scene.second - $0.last < Self.calmTime }
+    }
+
+    private mutating func countLosses(in scene: Scene) {
+        for process in scene.processes where process.node == scene.leader || formerlyLeading == process.node {
+            let isLost = !process.isWorking && !process.hasStoppedCleanly
+            if !isLost { lost.remove(ObjectIdentifier(process)) }
+            guard isLost, lost.insert(ObjectIdentifier(process)).inserted else { continue }
+            losses[process.service.job] = ((losses[process.service.job]?.count ?? 0) + 1, scene.second)
+        }
+        formerlyLeading = scene.leader
     }
 
     private mutating func followOnlyWorker(among candidates: [LeadProcess], in scene: Scene) {

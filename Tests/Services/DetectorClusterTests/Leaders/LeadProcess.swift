@@ -10,6 +10,8 @@ final class LeadProcess {
         var deadline: Instant
         /// From SIGTERM to its end.
         let slowness: Duration
+        /// When it ends by itself after a planned stop.
+        var finish = Instant.never
     }
     /// What is the same in each run of one service on a machine.
     struct Service {
@@ -24,6 +26,7 @@ final class LeadProcess {
     let etcd: EtcdConnection
     var frozenUntil = Instant(nanoseconds: 0)
     private(set) var isAlive = true
+    private(set) var hasStoppedCleanly = false
     private(set) var job: Job?
     /// The token of each job that it has started.
     private(set) var tokens: [Int64] = []
@@ -37,6 +40,8 @@ final class LeadProcess {
     private var nextRequest = Instant(nanoseconds: 0)
     /// Whether the job was stopped, until the process learns of its end.
     private var ending: Bool?
+    /// How long its job needs to finish; nil unless a planned stop has begun.
+    private var timeToFinish: Duration?
 
     init(id: Int, node: String, _ service: Service, server: EtcdServer) {
         self.node = node
@@ -59,10 +64,25 @@ final class LeadProcess {
     var reachesEtcd: Bool { isAlive && !etcd.isCut && server.now >= frozenUntil }
     var isWorking: Bool { reachesEtcd && !etcd.losesAnswers }
 
+    func beginPlannedStop(withJobNeeding time: Duration) {
+        guard isAlive, server.now >= frozenUntil, timeToFinish == nil else { return }
+        timeToFinish = time
+        apply(leadership.beginPlannedStop(within: Leadership.timeToFinish, at: server.now))
+    }
+
     func end(isClean: Bool) {
-        if isClean, isWorking, job == nil { candidacy?.withdraw(isClean: true) }
+        if isWorking, job == nil {
+            candidacy?.withdraw(isClean: isClean, endedToken: leadership.endedToken)
+            hasStoppedCleanly = isClean
+        }
         isAlive = false
         stopJob()
+    }
+
+    func failJob() {
+        guard let job, server.now < job.deadline else { return }
+        self.job = nil
+        end(isClean: false)
     }
 
     func finishJob() {
@@ -74,12 +94,16 @@ final class LeadProcess {
 
     func turn() {
         let now = server.now
-        if let job, now >= job.deadline + job.slowness {
+        if let job, now >= min(job.finish, job.deadline + job.slowness) {
             self.job = nil
             ending = true
         }
         guard isAlive, now >= frozenUntil else { return }
         if let wasStopped = ending.take() { _ = leadership.noteEndOfJob(wasStopped: wasStopped) }
+        if timeToFinish != nil, job == nil {
+            try? ask(at: now)  // the thread for etcd ends a moment later
+            return end(isClean: true)
+        }
         if now >= nextRequest {
             nextRequest = now + .seconds(1)
             try? ask(at: now)
@@ -101,6 +125,7 @@ final class LeadProcess {
                 job = Job(token: leader.token, deadline: deadline, slowness: slowness)
                 tokens.append(leader.token)
             case .extend(let deadline): if job?.deadline ?? server.now > server.now { job?.deadline = deadline }
+            case .askToFinish: job?.finish = server.now + (timeToFinish ?? .zero)
             case .stop: stopJob()
             case .giveWay: saysWhyItWaits = true
             case .announce, .announceUnknown, .refuse, .wait: saysWhyItWaits = false

@@ -47,7 +47,17 @@ final class LeadWorld {
         services = claims ? layouts[Int(seed % 5)] : [.init(claims: false)]
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
-        let count = seed % 4 == 0 ? 2 : 1
+        try addDetectors(seed % 4 == 0 ? 2 : 1)
+        // In some worlds only the first node has a candidate.
+        let isAlone = claims && seed % 3 == 0
+        for name in ["a", "b", "c"].prefix(draw(1...3)) {
+            var own = draw(0...7) > 0 ? services : []
+            if isAlone { own = name == "a" ? services : Array(repeating: .init(claims: false), count: draw(0...1)) }
+            addMachine(try NodeIdentity(group: "g", name: name), running: own)
+        }
+    }
+
+    private func addDetectors(_ count: Int) throws {
         var configuration = try ServiceConfiguration(suspect: "timeout=4s", evict: "timeout=1h")
         configuration.notify = [pager.receiver]
         detectors = try (0..<count).map { index in
@@ -57,13 +67,6 @@ final class LeadWorld {
             }
             return try SimulatedService(
                 configuration.asMember("d\(index)", replicas: count), on: machine, seed: server.random.next())
-        }
-        // In some worlds only the first node has a candidate.
-        let isAlone = claims && seed % 3 == 0
-        for name in ["a", "b", "c"].prefix(draw(1...3)) {
-            var own = draw(0...7) > 0 ? services : []
-            if isAlone { own = name == "a" ? services : Array(repeating: .init(claims: false), count: draw(0...1)) }
-            addMachine(try NodeIdentity(group: "g", name: name), running: own)
         }
     }
 
@@ -81,6 +84,31 @@ final class LeadWorld {
             if draw(0...3) == 0 { try restore(snapshot) }
         }
     }
+
+    /// Without a fault. Each of these nodes has two jobs.
+    init(calm nodes: [String]) throws {
+        services = [.init(job: "cron"), .init(job: "mail", command: "send")]
+        random = SplitMix64(seed: 1)
+        server = EtcdServer(minLease: .seconds(1), seed: 1)
+        try addDetectors(1)
+        for name in nodes { addMachine(try NodeIdentity(group: "g", name: name), running: services) }
+        try pass(seconds: 20)
+    }
+
+    /// - Parameter step: Gets the living processes before each second.
+    /// - Returns: For each second, the jobs that run, and whether a warning is open.
+    func play(seconds: Int, step: ([LeadProcess]) -> Void = { _ in }) throws -> [(jobs: [String], isWarned: Bool)] {
+        try (0..<seconds).map { _ in
+            step(processes.filter(\.isAlive))
+            try pass(seconds: 1)
+            for index in machines.indices where second.isMultiple(of: 2) {
+                for service in services.indices { startProcess(service, on: index) }
+            }
+            return (processes.filter { $0.job != nil }.compactMap(\.service.job), isWarned)
+        }
+    }
+
+    private var isWarned: Bool { pager.alerts.keys.contains { $0.hasSuffix("unclaimed-lead/g") } }
 
     // MARK: Faults
 
@@ -134,7 +162,7 @@ final class LeadWorld {
         let own = struck.compactMap { machines[index].processes[$0] }
         let place = "machine \(index) \(struck)"
         let detector = detectors[draw(0...detectors.count - 1)]
-        switch draw(0...12) {
+        switch draw(0...16) {
         case 0, 1: fault("\(place) loses etcd") { for process in own { process.etcd.isCut = $0 } }
         case 2:
             fault("\(place) loses answers", canLast: false) { for process in own { process.etcd.losesAnswers = $0 } }
@@ -163,6 +191,17 @@ final class LeadWorld {
         case 11:
             fault("machine \(index) loses the detectors") { self.machines[index].isCutFromDetectors = $0 }
             repairs.append((second + draw(0...10), { self.copyMachine(index) }))
+        case 13...15:
+            let time = Duration.seconds([0, 0, 5, 20, 60][draw(0...4)])
+            note(fault: "'phi lead' is stopped on \(place), whose jobs need \(time)")
+            for process in own { process.beginPlannedStop(withJobNeeding: time) }
+            repairs.append((second + draw(1...35), { for service in struck { self.startProcess(service, on: index) } }))
+            repairs.append((second + 36, { for service in struck { self.startProcess(service, on: index) } }))
+        case 16:
+            fault("the job fails on \(place)") { begins in
+                for process in own where begins { process.failJob() }
+                for service in struck where !begins { self.startProcess(service, on: index) }
+            }
         default: copyMachine(index)
         }
     }
@@ -229,7 +268,7 @@ final class LeadWorld {
         let scene = LeadJudge.Scene(
             second: second, processes: processes, leader: leader.value?.node, token: leader.token,
             heardNodes: Set(machines.map(\.node.name).filter(isHeard)), isSound: server.isUp && areDetectorsSound,
-            isWarned: pager.alerts.keys.contains { $0.hasSuffix("unclaimed-lead/g") },
+            isWarned: isWarned,
             hasClaims: server.data.keys.keys.contains { $0.contains("/claims/") })
         let earlier = judge.breaches
         judge.examine(scene)

@@ -179,7 +179,7 @@ struct LeadershipLife {
                 startedJobs += 1
             case .extend(let deadline): if let own { machine.jobs[own].deadline = deadline }
             case .stop: if let own { machine.jobs[own].deadline = now }
-            case .announce(nil), .announceUnknown, .refuse, .wait, .giveWay: break
+            case .announce(nil), .announceUnknown, .refuse, .wait, .giveWay, .askToFinish: break
             }
         }
     }

@@ -49,6 +49,38 @@ import Testing
         #expect(missing == [])
     }
 
+    @Test(arguments: 1...3) func `that fails on every node leaves the other job in peace, and alerts`(nodes: Int) throws
+    {
+        let world = try LeadWorld(calm: Array(["a", "b", "c"].prefix(nodes)))
+        let seconds = try world.play(seconds: 900) {
+            for process in $0 where process.service.job == "cron" { process.failJob() }
+        }
+        #expect(seconds.dropFirst(90).allSatisfy { $0.jobs.contains("mail") && $0.isWarned })
+        let mended = try world.play(seconds: 420)
+        #expect(mended.last?.jobs.sorted() == ["cron", "mail"] && mended.last?.isWarned == false)
+    }
+
+    @Test func `that fails once alerts no one`() throws {
+        let world = try LeadWorld(calm: ["a", "b"])
+        let first = try world.play(seconds: 1) { $0.first?.failJob() }
+        let seconds = try first + world.play(seconds: 120)
+        #expect(!seconds.contains(where: \.isWarned) && seconds.last?.jobs.count == 2)
+    }
+
+    @Test(arguments: [0, 5, 25, 60]) func `may finish at a planned stop, and the next one follows at once`(time: Int)
+        throws
+    {
+        let world = try LeadWorld(calm: ["a", "b"])
+        var stopped: [LeadProcess] = []
+        let first = try world.play(seconds: 1) { stopped = $0.filter { $0.job != nil } }
+        for process in stopped { process.beginPlannedStop(withJobNeeding: .seconds(time)) }
+        var lasted = 0
+        let seconds = try world.play(seconds: 60) { _ in if stopped[0].job != nil { lasted += 1 } }
+        #expect(first[0].jobs.count == 2 && world.breaches == [])
+        #expect((min(time, 28)...min(time + 1, 31)).contains(lasted))
+        #expect(seconds.count { $0.jobs.count < 2 } <= 2)
+    }
+
     @Test func `starts after the delay, and stops five seconds after the last request that was answered`() {
         var leadership = Leadership(hasJob: true, node: "a")
         #expect(hear(a, in: 0...7, by: &leadership) == [.announce(a), .wait(.seconds(8))])
