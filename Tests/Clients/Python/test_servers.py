@@ -141,6 +141,7 @@ def test_celery(bed):
         subprocess.run([sys.executable, "-c", code], cwd=bed.folder, env=server.variables, check=True, timeout=BOUND)
 
     server.expect_quiet_replacement(lambda: run_task(0, limit=60))
+    server.expect_quiet_replacement(lambda: os.kill(server.trusted_worker(), signal.SIGTERM))  # as a scale-down does
     server.expect_suspicion(kill)
     server.expect_suspicion(lambda _: run_task(3600, limit=2))
     server.expect_quiet_end()

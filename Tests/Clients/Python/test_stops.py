@@ -82,3 +82,20 @@ def test_the_signal_of_a_child_or_of_an_earlier_life_is_no_stop(detector):
         """)
     assert process.wait(BOUND) == 0
     assert cause_of_goodbye(detector) is None
+
+
+@pytest.mark.parametrize("handler, verdict", [("sys.exit(0)", "suspected"), ("print('stopping')", "trusted")])
+def test_a_job_fails_if_sigterm_ends_it_and_succeeds_if_it_finishes(detector, handler, verdict):
+    program = detector.script(f"""
+        signal.signal(signal.SIGTERM, lambda *_: {handler})
+        with phi.job("nightly", "backup", every=3600):
+            print("working")
+            sys.stdin.readline()
+        """)
+    assert program.stdout.readline() == "working\n"
+    program.send_signal(signal.SIGTERM)
+    program.stdout.readline()
+    program.stdin.close()
+    assert program.wait(BOUND) == 0
+    events = read(detector.feed(), node="backup", to=verdict)
+    assert ("suspected" in [event.to for event in events]) == (verdict == "suspected")

@@ -55,6 +55,7 @@ class Job:
 
     def __enter__(self) -> "Self":
         _sigterm.add(self._termination)
+        _sigterm.observe(self._termination)
         run = os.urandom(8).hex()
         _own_runs.set((*_own_runs.get(), run))
         frames = [self._options_frame(run), self._announcement.start_frame(self._interval)]
@@ -62,13 +63,15 @@ class Job:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        self._report(self._leave(), _failure(error))
+        failure = _failure(error)
+        self._report(self._leave(), failure)
 
     async def __aenter__(self) -> "Self":
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        report = functools.partial(self._report, self._leave(), _failure(error))
+        failure = _failure(error)
+        report = functools.partial(self._report, self._leave(), failure)
         if isinstance(error, GeneratorExit):  # a coroutine that is being closed must not await
             report()
         else:
@@ -148,7 +151,9 @@ class _Termination:
 
 
 def _failure(error: BaseException | None) -> str | None:
-    """A run that was interrupted has not done its work either, so it is a failure."""
+    """A run that was interrupted has not done its work either, so it is a failure. Call it before the run stops observing SIGTERM."""
+    if isinstance(error, SystemExit) and _sigterm.has_arrived():
+        return "SIGTERM"
     return None if error is None or endings.is_clean(error) else endings.reason(error)
 
 

@@ -7,14 +7,14 @@ import os
 import time
 from collections.abc import Callable, Mapping
 
-from . import _sigterm
+from . import _sigterm, _workers
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._endpoints import refusal
 from ._host import endings
 from ._own_pauses import end_pause, is_paused
 from ._runner import Runner, log_about
-from ._sender import Ending, Plan
+from ._sender import PROGRESS, Ending, Plan
 
 _TIME_TO_LEAVE = 0.05  # s; libzmq writes on its own thread, and does not say when it has
 _END_TIMEOUT = 10.0  # s; a sender needs at most 2 s for its connections, and 0.5 s for each that is stuck
@@ -70,6 +70,7 @@ class Life:
         self.is_running = True
         self._runner = Runner(dataclasses.replace(plan, incarnation=_next_incarnation(plan)), has_child=has_child)
         _lives.append(self)
+        _workers.accept_progress(plan.name, functools.partial(self.command, PROGRESS))
         endings.call_at_failure(_report_failure)
 
     @property
@@ -115,6 +116,7 @@ class Life:
             return
         self.is_running = False
         name = self._runner.plan.name
+        _workers.refuse_progress(name)
         if is_stop is None:
             is_stop = ending is Ending.SIGTERM or _sigterm.has_arrived()
         is_interrupted = ending in (Ending.INTERRUPTION, Ending.SIGTERM)

@@ -18,6 +18,7 @@ from ._keys import KeyPath
 from ._life import Life
 from ._runner import log_about
 from ._sender import LOOP_TURN, PROGRESS, Ending, Plan
+from ._workers import StandIn, stand_in_for
 
 if TYPE_CHECKING:
     if sys.version_info >= (3, 11):
@@ -36,7 +37,8 @@ class Publisher:
     If the process ends by an uncaught exception or a failing `sys.exit`, the node reports a failure, also without a block, and also
     if it has said goodbye in the minute before.
 
-    The first of `leave`, `fail`, and `stop` decides. In a forked child they only log a warning: the node belongs to the parent.
+    The first of `leave`, `fail`, and `stop` decides. In a forked child, or a worker of multiprocessing, they only log a warning: the node
+    belongs to the parent.
     """
 
     def __init__(self, plan: Plan, process: bool, sigterm: bool) -> None:
@@ -46,7 +48,7 @@ class Publisher:
         #: One entry for each open block. A list, because other threads may enter or leave at the same time.
         self._blocks: list[None] = []
         self._warnings: set[str] = set()
-        self._begin_life()
+        self._begin_life(stand_in_for(self, plan.name, self._begin_life))
 
     @property
     def is_subscribed(self) -> bool:
@@ -86,7 +88,7 @@ class Publisher:
         return self._life.wait_until_known(timeout)
 
     def pulse(self) -> None:
-        """Says that the work is alive, for `pulse_timeout`. It never blocks. Any thread, and any process forked from this one, may call it.
+        """Says that the work is alive, for `pulse_timeout`. It never blocks. Any thread, forked child, or worker of multiprocessing may call it.
 
         Raises:
             Error: If the node has no `pulse_timeout`.
@@ -159,15 +161,15 @@ class Publisher:
             finally:
                 _finish(life)  # also after a second cancellation, the last frame leaves before the process ends
 
-    def _begin_life(self) -> None:
-        self._life = Life(self._plan, has_child=self._has_child)
-        if self._handles_sigterm:
+    def _begin_life(self, stand_in: StandIn | None = None) -> None:
+        self._life: Life | StandIn = stand_in or Life(self._plan, has_child=self._has_child)
+        if self._handles_sigterm and not self._life.is_inherited:
             _sigterm.observe(self._life)
         self._next_progress = time.monotonic() + self._plan.interval if self._plan.follows_work else -math.inf
         self._is_loop_watched = False
         self._watch_loop()
 
-    def _close_block(self, error: BaseException | None) -> Life | None:
+    def _close_block(self, error: BaseException | None) -> Life | StandIn | None:
         """Of nested or concurrent blocks, the last one ends the life, and returns it."""
         self._blocks.pop()
         if self._blocks:
@@ -182,7 +184,7 @@ class Publisher:
         return self._life
 
     def _end(self, ending: Ending, reason: str = "", *, is_stop: bool | None = None) -> None:
-        if self._life.is_inherited:
+        if self._life.is_inherited and ending is not Ending.WITHDRAWAL:
             self._warn("a forked child cannot end the node, which belongs to the parent")
         self._life.end(ending, reason, is_stop=is_stop)
         _finish(self._life)
@@ -239,7 +241,7 @@ class Node(Publisher):
         super().__init__(Plan(group, node, *_checked(group, node, labels, endpoints), interval, follows_work=True), process, sigterm)
 
     def beat(self) -> None:
-        """Says that the work advances. It never blocks or raises. Any thread, and any process forked from this one, may call it."""
+        """Says that the work advances. It never blocks or raises. Any thread, forked child, or worker of multiprocessing may call it."""
         self._note_progress(min_pause=self._plan.interval)
 
 
@@ -287,7 +289,7 @@ def _checked(group: str, node: str, labels: Mapping[str, str] | None, endpoints:
     return labels, list(dict.fromkeys(endpoints))
 
 
-def _finish(life: Life) -> None:
+def _finish(life: Life | StandIn) -> None:
     try:
         life.wait()
     finally:
