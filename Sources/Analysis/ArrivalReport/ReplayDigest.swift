@@ -50,6 +50,7 @@ package struct ReplayDigest {
         }
     }
     private(set) var nodes: [String: Node] = [:]
+    package var silences = SilentPhi()
     private(set) var start: Int64?  // ns
     /// Doubles when the periods are used up.
     private(set) var periodLength = 1e-3  // s

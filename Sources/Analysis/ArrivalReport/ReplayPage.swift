@@ -133,7 +133,9 @@ package struct ReplayPage {
     }
 
     private var phi: Chart? {
-        guard let highest = periods.compactMap(\.gaps.phi).max() else { return nil }
+        let silent = digest.silences.values(until: outages.endOfInput).map { Point(time(of: $0.instant), $0.phi) }
+        let strokes = periods.map { Point($0.time, $0.gaps.phi ?? 0) } + silent
+        guard let highest = (periods.compactMap(\.gaps.phi) + silent.map(\.y)).max() else { return nil }
         let thresholds = periods.filter { $0.gaps.thresholds.count > 0 }.map {
             Point($0.time, $0.gaps.thresholds.sum / Double($0.gaps.thresholds.count))
         }
@@ -141,7 +143,7 @@ package struct ReplayPage {
         let top = min(20, max(2, max(highest, highestThreshold) * 1.1))
         return Chart(
             title: "φ over time", x: time, y: Axis(upTo: top, label: "highest φ of any node"),
-            marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
+            marks: strokes.map { .strokes([$0.x], from: 0, to: $0.y, .accent) } + [
                 .line(thresholds, .threshold), suspicions { min(top, $0.phiOfMistakes) },
             ],
             legend: [

@@ -42,7 +42,8 @@ package struct RecordingReplay {
     ///   - onProgress: Called periodically with the share that was read.
     package mutating func run(
         _ recording: consuming RecordingReader, onEvent: (Event, [Level], Int64) throws -> Void = { _, _, _ in },
-        onDamage: (RecordingDamage) -> Void, onProgress: (Double) -> Void = { _ in }, onStep: (Step) throws -> Void
+        onDamage: (RecordingDamage) -> Void, onProgress: (Double) -> Void = { _ in },
+        onSilence: ((SilenceCurve.Change) -> Void)? = nil, onStep: (Step) throws -> Void
     ) throws {
         var wallOffset: Int64 = 0
         var parts = 0
@@ -79,8 +80,19 @@ package struct RecordingReplay {
                 }
             }
             guard let levels = judged?.detector.levels else { continue }
-            for event in judged?.dequeueEvents() ?? [] { try onEvent(event, levels, wallOffset) }
+            for event in judged?.dequeueEvents() ?? [] {
+                if let onSilence, let change = silenceChange(by: event, offset: wallOffset) { onSilence(change) }
+                try onEvent(event, levels, wallOffset)
+            }
         }
+    }
+
+    private func silenceChange(by event: Event, offset: Int64) -> SilenceCurve.Change? {
+        guard case .transition(let transition) = event, let detector = judged?.detector,
+            transition.level == min(question.level, detector.levels.count - 1), question.judges(transition.node)
+        else { return nil }
+        let node = (name: transition.node.description, key: NodeKey(of: transition.node))
+        return SilenceCurve.change(by: transition, of: node, in: detector, offset: offset)
     }
 
     package func report() -> QualityReport { accumulator.report() }

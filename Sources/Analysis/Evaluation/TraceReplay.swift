@@ -59,6 +59,7 @@ package struct TraceReplay {
     private var rows = 0
     private var events: [Event] = []
     private var firstGaps = FirstGaps()
+    private var silences = FollowedSilences()
     package var levels: [Level] { detector.levels }
 
     /// - Parameters:
@@ -99,7 +100,8 @@ package struct TraceReplay {
     /// - Parameter onProgress: Called periodically with the share of the file that was read, or nil if it is unknown.
     package mutating func run(
         _ source: sending any ArrivalSource, onEvent: (Event) throws -> Void = { _ in },
-        onNote: (TraceNote) -> Void = { _ in }, onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
+        onNote: (TraceNote) -> Void = { _ in }, onProgress: (Double?) -> Void = { _ in },
+        onSilence: (SilenceCurve.Change) -> Void = { _ in }, onStep: (Step) throws -> Void
     ) throws {
         var trace = TraceReadAhead(source)
         var background = BackgroundQualityRecorder(quality)
@@ -115,6 +117,7 @@ package struct TraceReplay {
             guard let (arrival, phi, ending, threshold) = try receive(row, of: trace, onEvent) else { continue }
             var gap: JudgedGap?
             if needsSteps { gap = quality.record(arrival) } else { background.record(arrival) }
+            if needsSteps { silences.dequeue().forEach(onSilence) }
             gap?.ending = ending
             gap?.thresholdPhi = threshold
             try onStep(
@@ -124,6 +127,7 @@ package struct TraceReplay {
         }
         try standard?.follow(nil, of: trace, into: &tally)
         try finish(trace, onEvent)
+        silences.dequeue().forEach(onSilence)
     }
 
     /// Takes the items one by one, beside another replay.
@@ -153,6 +157,9 @@ package struct TraceReplay {
             let identity = Self.identity(ofNode: trace.nodes[row.node], numbered: row.node)
             nodes.append(Node(lastArrival: row.arrival, isJudged: question.judges(identity)))
             identities.append(identity)
+            if needsSteps, question.judges(identity) {
+                silences.follow(identity, named: trace.nodes[row.node], key: key)
+            }
             if warmUp > 0, question.judges(identity) { warmingUp.insert(identity) }
             detector.announce(identity, key: key, at: now, into: &events)
         }
@@ -241,6 +248,7 @@ package struct TraceReplay {
             if let node = event.concernedNode, !warmingUp.contains(node) {
                 ending = tally.apply(event, isJudged: question.judges(node)) ?? ending
             }
+            if needsSteps { silences.note(event, level: question.level, in: detector, offset: 0) }
             try onEvent(event)
         }
         events.removeAll(keepingCapacity: true)

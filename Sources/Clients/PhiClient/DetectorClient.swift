@@ -43,6 +43,13 @@ public final class DetectorClient: Sendable {
     /// Why a node is trusted or suspected, with its last events.
     public func explain(_ node: NodeIdentity) async throws -> ExplainAnswer { try await request(.explain(node)) }
 
+    /// A node's present φ, and its threshold and timeout at a level.
+    /// - Parameter level: Nil for the first level.
+    public func suspicion(of node: NodeIdentity, level: String? = nil) async throws -> NodeSuspicion {
+        let answer = try await explain(node)
+        return try NodeSuspicion(of: answer.node, at: level ?? answer.levels.first?.name ?? "")
+    }
+
     /// Announces a planned absence: the node is not suspected while it lasts.
     ///
     /// A paused node that falls silent is no member until it is heard again. But if this process has the node's `HeartbeatPublisher`,

@@ -47,7 +47,9 @@ package final class ReplayOutput {
             if let level, case .transition(let change) = event, change.level != level { return }
             try write(event, levels: levels, wallOffset: 0)
         }
-        try replay.run(source, onEvent: onEvent, onNote: onNote, onProgress: show) { try write($0) }
+        try replay.run(source, onEvent: onEvent, onNote: onNote, onProgress: show, onSilence: note(silence:)) {
+            try write($0)
+        }
     }
 
     /// - Returns: Whether the recording was whole.
@@ -59,7 +61,11 @@ package final class ReplayOutput {
             isWhole = isWhole && damage.isTorn
             note("phi: \(damage)")
         }
-        try replay.run(reader, onEvent: write, onDamage: onDamage, onProgress: show) { try write($0) }
+        var onSilence: ((SilenceCurve.Change) -> Void)?
+        if report != nil { onSilence = { self.note(silence: $0) } }
+        try replay.run(reader, onEvent: write, onDamage: onDamage, onProgress: show, onSilence: onSilence) {
+            try write($0)
+        }
         return isWhole
     }
 
@@ -82,9 +88,12 @@ package final class ReplayOutput {
         if events != nil { try events?.write(log.line(event, levels: levels, wallOffset: wallOffset)) }
     }
 
+    private func note(silence: SilenceCurve.Change) { if report != nil { digest.silences.apply(silence) } }
+
     private func write(_ step: TraceReplay.Step) throws {
         heartbeats += 1
         if report != nil, let gap = step.gap { digest.add(gap, of: step.node) }
+        if report != nil { digest.silences.apply(.ends(node: step.node, at: step.arrival)) }
         if indices != nil { notePace(of: step.node, at: step.arrival, gap: step.gap) }
         guard deadlines != nil else { return }
         let phi = step.phi.map { "\($0)" } ?? ""

@@ -7,7 +7,7 @@ import urllib.request
 import phi_detector as phi
 import pytest
 import zmq
-from harness import free_port
+from harness import free_port, until
 from support import BOUND, RawNode, changes
 
 
@@ -93,3 +93,16 @@ def test_labels_that_change_back_while_the_detector_stalls_end_as_they_were(bed,
             while changes(view, 1) != [f"joined {other}"]:
                 pass
         assert sorted(member.labels["port"] for member in view.present) == ["1", "3", "4"]
+
+
+def test_one_call_gives_phi_with_the_threshold_and_the_timeout(bed):
+    detector = bed.detector("--level=suspect=timeout=1h", "--level=evict=timeout=2h")
+    with phi.heartbeat("lab", "a", to=detector.heartbeats, every=0.1) as node:
+        until("trust", lambda: detector.client.nodes(state="trusted"))
+        first, late = (detector.client.suspicion("lab/a", level=level) for level in (None, "evict"))
+        assert (first["timeout_seconds"], late["timeout_seconds"]) == (3600, 7200)
+        assert 0 <= first["phi"] < first["threshold"] <= late["threshold"] and not first["suspected"]
+        with pytest.raises(ValueError, match="evict, suspect"):
+            detector.client.suspicion("lab/a", level="evcit")
+        node.fail("broken")
+    until("the suspicion", lambda: detector.client.suspicion("lab/a")["suspected"])

@@ -42,8 +42,10 @@ private func words(_ line: String) -> String {
     @Test func `lists what needs attention, the most urgent first, and then the groups`() {
         #expect(
             table.lines(fleet).map(words) == [
-                "NODE SUSPECT SILENT INTERVAL MISSING", "db/db-2 suspected, since 00:01:00 UTC 250 ms 1 s 0",
-                "db/db-10 suspected, since 00:01:00 UTC 250 ms 1 s 0", "db/db-1 late, timeout in 2 s 250 ms 1 s 0",
+                "NODE φ THRESHOLD LEVEL SUSPECT SILENT INTERVAL MISSING",
+                "db/db-2 1.5 - suspected, since 00:01:00 UTC 250 ms 1 s 0",
+                "db/db-10 1.5 - suspected, since 00:01:00 UTC 250 ms 1 s 0",
+                "db/db-1 1.5 - late, timeout in 2 s 250 ms 1 s 0",
                 "group db: 3 nodes, 2 suspected, 1 late", "group app: 1 node, 1 trusted",
             ])
     }
@@ -61,7 +63,7 @@ private func words(_ line: String) -> String {
     @Test func `escapes names, and shows no state that it does not know`() {
         var table = table
         table.listsAll = true
-        #expect(words(table.lines([node("a\u{7}/b", "dancing")])[1]).hasPrefix("a\\u{7}/b - 250 ms"))
+        #expect(words(table.lines([node("a\u{7}/b", "dancing")])[1]).hasPrefix("a\\u{7}/b 1.5 - - 250 ms"))
     }
 }
 
@@ -125,19 +127,13 @@ private func words(_ line: String) -> String {
     func `has short figures, in ASCII where the terminal needs it`(hasUnicode: Bool, middle: String) throws {
         #expect(
             try words(line(of: "a", figures, width: nil, hasUnicode: hasUnicode))
-                == "edge/a 25% 500ms in 1.5s 1.0s \(middle) 30m")
+                == "edge/a 25% 1.3 - 500ms in 1.5s 1.0s \(middle) 30m")
     }
 
     @Test func `caps huge figures, and marks missing ones`() throws {
         let fields = #""state":"held","share":1e300,"phi":1e300,"gaps_seconds":[]"#
         #expect(
-            try words(line(of: "a", fields, width: nil, hasUnicode: true)) == "edge/a over - held - - 0.0% - -")
-    }
-
-    @Test func `shows φ in a pipe only when it is sorted by that`() throws {
-        let overview = try OverviewAnswer(of: ["a"], fields: figures)
-        let table = TopTable(overview, width: nil, order: .phi, text: TerminalText(hasUnicode: true))
-        #expect(words(table.line(overview.nodes[0])).hasPrefix("edge/a 25% 1.3 500ms"))
+            try words(line(of: "a", fields, width: nil, hasUnicode: true)) == "edge/a over >999 - - held - - 0.0% - -")
     }
 
     @Test func `keeps the reason at 80 columns, and reads well for a daily job`() throws {
@@ -147,12 +143,12 @@ private func words(_ line: String) -> String {
             """
         #expect(
             try words(line(of: "a", fields, width: 79, hasUnicode: true))
-                == "edge/a 1d12h down 1d 9m its connection closed without a goodbye")
+                == "edge/a - - 1d12h down its connection closed without a goodbye")
     }
 
     @Test func `says that a node without a timeout is never suspected`() throws {
         let fields = #""state":"learning","silence_seconds":45000,"gaps_seconds":[]"#
-        #expect(try words(line(of: "a", fields, width: 79, hasUnicode: true)) == "edge/a 12h never - -")
+        #expect(try words(line(of: "a", fields, width: 79, hasUnicode: true)) == "edge/a - - 12h never")
     }
 
     @Test func `fits the terminal by cutting the beginning of a name`() throws {

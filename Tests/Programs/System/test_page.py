@@ -85,7 +85,8 @@ def test_a_late_node_moves_nothing_and_its_gauge_fills(run, screen):
     page.evaluate(WATCH_LAST_ROW)
 
     node.send_signal(signal.SIGSTOP)
-    expect(row.locator(".condition")).to_contain_text(re.compile(r"late φ \d"))
+    expect(row.locator(".condition")).to_contain_text("late")
+    expect(row.locator(".present-phi")).to_have_text(re.compile(r"^[1-9]"))
     expect(row.locator(".gauge")).to_have_attribute("aria-label", re.compile(r"about \d5 %"))
     expect(page.locator("#problems tbody tr")).to_have_count(0)
     node.send_signal(signal.SIGCONT)
@@ -156,7 +157,7 @@ def test_a_node_begins_with_its_arrivals_beside_its_timeout(run):
     detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=50s,within=50s", "--level=evict=timeout=10h")
     detector.beat("edge/a", "--every=100ms")
     page = open_page(run, detector.address, viewport=DESKTOP)
-    expect(page.locator("#rows .node .threshold")).to_have_text(re.compile(r"^\d+\.\d$"))
+    expect(page.locator("#rows .node .present-phi")).to_have_text(re.compile(r"^\d+\.\d$"))
     page.click("#rows .node a")
     expect(page.locator("#arrivals figcaption")).to_have_text("Last arrivals")
     expect(page.locator("#timeout")).to_have_text("50 s")

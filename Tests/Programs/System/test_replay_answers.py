@@ -259,3 +259,14 @@ def test_an_advised_wait_spares_false_alerts_and_no_outage(run, seed):
                 outlasting.add(event["node"])
             began[event["node"]] = time
     assert outlasting == {"gone"}
+
+
+@pytest.mark.parametrize("returns", [False, True])
+def test_the_chart_shows_phi_rising_while_all_nodes_are_silent(run, returns):
+    checks = [f"{stamp(second)},attic,{'DOWN' if 600 <= second < 1200 else 'UP'}" for second in range(1800 if returns else 1200)]
+    replay(run, ["time,site,status", *checks])
+    chart = page(run).partition("φ over time")[2].partition("</figure>")[0]
+    heights = {float(x): float(bottom) - float(top) for x, bottom, top in re.findall(r'class="[^"]*stroke[^>]* d="M([\d.]+) ([\d.]+)L\1 ([\d.]+)', chart)}
+    first, last = min(heights), max(heights)
+    silence = [heights[x] for x in sorted(heights) if 660 < (x - first) / (last - first) * len(checks) < 1140]
+    assert len(silence) > 20 and silence == sorted(silence) and silence[-1] > silence[0] > 0

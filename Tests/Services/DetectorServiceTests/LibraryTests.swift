@@ -198,6 +198,9 @@ import Testing
         let detector = try DetectorClient(at: stage.control)
         let identity = try NodeIdentity(group: "edge", name: "n")
         while try await detector.explain(identity).node.levels["suspect"]?.verdict != "left" {}
+        let suspicion = try await detector.suspicion(of: identity)
+        #expect(!suspicion.isSuspected)
+        await #expect(throws: ControlError.self) { try await detector.suspicion(of: identity, level: "evcit") }
         stage.service.stop()
     }
 

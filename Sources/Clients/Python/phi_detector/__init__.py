@@ -7,7 +7,7 @@ All of them take `key`, `server_key`, and `insecure`, which default to PHI_KEY, 
 PHI_HEARTBEATS, PHI_EVENTS, and PHI_CONTROL, then to the invitation that `phi join` saved, and then to a detector on this machine.
 Without a key, the invitation's keys apply. Problems go to the logger `phi_detector`.
 """
-from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, State, Status
+from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, State, Status, Suspicion
 from ._client import Client
 from ._core.event import Cause, Cursor, Event, Kind, Verdict
 from ._core.member import Member, MemberChange, ViewChange
@@ -21,6 +21,6 @@ from ._node import Node, Publisher, heartbeat
 __version__ = "0.10.0"
 __all__ = [
     "Cause", "Change", "Client", "Cursor", "CursorError", "Error", "Event", "Events", "Explanation", "Incidents", "Job", "Kind", "Member", "MemberChange",
-    "Members", "NoAnswer", "Node", "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Verdict", "ViewChange", "cluster_events", "events",
-    "heartbeat", "job", "members",
+    "Members", "NoAnswer", "Node", "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Suspicion", "Verdict", "ViewChange",
+    "cluster_events", "events", "heartbeat", "job", "members",
 ]

@@ -21,6 +21,18 @@ class NodeAtLevel(TypedDict, total=False):
     since: str
     threshold_seconds: float
     seconds_left: float
+    effective_phi: float
+
+
+class Suspicion(TypedDict):
+    """A node's present silence, as one level judges it. A figure is None while too little is known."""
+
+    phi: float | None
+    #: The φ that a silence reaches when the timeout expires.
+    threshold: float | None
+    timeout_seconds: float | None
+    #: A closed connection or a reported failure causes a suspicion below the threshold.
+    suspected: bool
 
 
 class NodeStatus(TypedDict, total=False):

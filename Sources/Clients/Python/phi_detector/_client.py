@@ -10,7 +10,7 @@ from typing import cast
 import zmq
 
 from . import _own_pauses
-from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, Status
+from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, Status, Suspicion
 from ._connection import Connection, wait_in_program
 from ._core.messages import MAX_SIZE, JSONObject, as_object, parse_object
 from ._endpoints import Endpoint, addresses, secured
@@ -65,6 +65,21 @@ class Client:
     def explain(self, node: str) -> Explanation:
         """Why a node is trusted or suspected, with its last events."""
         return cast(Explanation, self.request("explain", node=node))
+
+    def suspicion(self, node: str, *, level: str | None = None) -> Suspicion:
+        """A node's present φ, and its threshold and timeout at a level, by default the first.
+
+        Raises:
+            ValueError: If the detector has no such level.
+        """
+        answer = self.explain(node)
+        levels = answer["node"]["levels"]
+        name = answer["levels"][0]["name"] if level is None else level
+        if name not in levels:
+            raise ValueError(f"unknown level {name!r}: expected one of {', '.join(sorted(levels))}")
+        return Suspicion(
+            phi=answer["node"].get("phi"), threshold=levels[name].get("effective_phi"),
+            timeout_seconds=levels[name].get("threshold_seconds"), suspected=levels[name].get("verdict") == "suspected")
 
     def incidents(self) -> Incidents:
         """The `open` incidents, and the last `closed` ones."""

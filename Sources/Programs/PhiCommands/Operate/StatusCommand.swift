@@ -210,9 +210,8 @@ struct StatusCommand: AsyncParsableCommand {
         var table = StatusTable(levels: report.service.levels.map(\.name), times: times.text(), limit: limit)
         // Who asks for a node by its name or state wants to see it.
         table.listsAll = all || !nodes.all.node.isEmpty || !state.isEmpty
-        table.isForPeople = Console.isTerminal
         var lines = Self.lines(report.service)
-        if table.isForPeople { lines[0] = "detector: " + lines[0] }
+        if Console.isTerminal { lines[0] = "detector: " + lines[0] }
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
         lines.insert(
             contentsOf: report.problems.filter { !$0.hasOwnView }.map { Colour.red($0.text.escapingControls) }, at: 1)

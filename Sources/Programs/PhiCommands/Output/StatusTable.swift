@@ -12,8 +12,6 @@ struct StatusTable {
     var listsAll = false
     /// Maximum number of nodes that are listed; nil for all.
     var limit: Int?
-    /// False for a pipe, whose columns programs may read.
-    var isForPeople = false
 
     func lines(_ nodes: [NodesAnswer.Node]) -> [String] {
         let listed = nodes.filter { listsAll || $0.urgency != .none }.map { (key: $0.sortKey, node: $0) }
@@ -21,7 +19,7 @@ struct StatusTable {
         let shown = listed.prefix(limit ?? .max)
         var lines: [String] = []
         if !shown.isEmpty {
-            let titles = levels.map { ((isForPeople ? "LEVEL " : "") + $0.uppercased()).padded(to: 34) }
+            let titles = levels.map { "LEVEL \($0.uppercased())".padded(to: 34) }
             let columns = (phiColumns("φ", "THRESHOLD") + titles).joined(separator: " ")
             lines.append("\("NODE".padded(to: 24)) \(columns) SILENT     INTERVAL   MISSING")
             lines += shown.map(row)
@@ -43,7 +41,7 @@ struct StatusTable {
     }
 
     private func phiColumns(_ phi: String?, _ threshold: String?) -> [String] {
-        isForPeople ? [(phi ?? "-").padded(to: 4), (threshold ?? "-").padded(to: 10)] : []
+        [(phi ?? "-").padded(to: 4), (threshold ?? "-").padded(to: 10)]
     }
 
     /// A state, and since when, or how long it lasts without a heartbeat.

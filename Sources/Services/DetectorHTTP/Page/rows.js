@@ -29,6 +29,7 @@ const MAX_SECTIONS = 12;
 const MAX_REQUESTS = 24;
 const TYPING_MS = 250;
 const [ROWS_MS, CELLS_MS] = [15_000, 30_000];
+const PHI_MS = 3000;
 
 /** @type {?View} */
 let view = null;
@@ -38,6 +39,8 @@ let known = { period: null, figures: new Map(), sections: new Map(), nodes: new 
 const drawn = new WeakMap();
 /** @type {Map<string, {phi?: number}>} The worst nodes by name, from the overview. */
 let worstNodes = new Map();
+/** @type {Map<string, {phi?: number}>} The nodes of the rows by name, which are asked for less often. */
+let shownNodes = new Map();
 /** @type {Set<string>} The titles of the sections that the reader has unfolded. */
 const unfolded = new Set();
 
@@ -90,15 +93,38 @@ const refresher = new Refresher(async (signal) => {
   return hasRows ? ROWS_MS : CELLS_MS;
 });
 
+const phiRefresher = new Refresher(async (signal) => {
+  const { node, label, state } = view.selection();
+  /** @type {{nodes: {group: string, node: string, phi?: number}[]}} */
+  const { nodes } = await get('nodes', { node, label, state, fields: 'group,node,phi', limit: 1000 }, signal);
+  signal.throwIfAborted();
+  shownNodes = byName(nodes);
+  show(view);
+  return PHI_MS;
+});
+
 /** @param {{nodes: {group: string, node: string, phi?: number}[]}} overview */
 export function setOverview({ nodes }) {
   worstNodes = byName(nodes);
 }
 
-export const restart = () => refresher.restart(TYPING_MS);
-export const close = () => refresher.stop();
+export function restart() {
+  refresher.restart(TYPING_MS);
+  phiRefresher.restart(TYPING_MS);
+}
+
+export function close() {
+  refresher.stop();
+  phiRefresher.stop();
+}
+
 export const hurry = () => refresher.hurry();
-export const tick = () => view?.sections.length && refresher.tick();
+
+export function tick() {
+  if (!view?.sections.length) return;
+  refresher.tick();
+  if (view.hasRows && !document.hidden) phiRefresher.tick();
+}
 
 /**
  * @param {Element} part
@@ -133,16 +159,19 @@ const firstLevel = (node) => Object.values(node?.levels ?? {}).filter((level) =>
  * The gauge fills while a node is silent. It is full when the timeout has passed, which is when φ reaches the threshold.
  * @param {HTMLTableCellElement} cell
  * @param {string} code The node's character in the cells.
+ * @param {number} [phi]
  * @param {number} [threshold]
  */
-function showGauge(cell, code, threshold) {
-  if (!isOutdated(cell, [code, threshold])) return;
+function showGauge(cell, code, phi, threshold) {
+  const figure = phi == null ? '' : Math.min(phi, 999).toFixed(phi < 99 ? 1 : 0);
+  if (!isOutdated(cell, [code, figure, threshold])) return;
   const used = shareOf(code);
   if (used == null) return update(cell);
   const words = used < 1 ? `about ${Math.round(100 * used)} % of the timeout used` : 'the timeout has passed';
   const gauge = element('span', { class: `gauge ${conditionOf(code)}`, role: 'img', 'aria-label': words, title: words });
   gauge.style.setProperty('--share', String(used));
-  update(cell, gauge, element('span', { class: 'threshold' }, threshold?.toFixed(1) ?? ''));
+  const title = threshold == null ? 'φ' : `φ; the threshold is ${threshold.toFixed(1)}`;
+  update(cell, gauge, element('span', { class: 'present-phi', title }, figure));
 }
 
 /**
@@ -169,13 +198,11 @@ function timeouts(members) {
 }
 
 /**
- * The text beside the state: the φ of a late node, or how long a suspicion has lasted.
+ * The text beside the state: how long a suspicion has lasted.
  * @param {Member} member
  * @param {string} condition
  */
 function remark({ name }, condition) {
-  const phi = worstNodes.get(name)?.phi;
-  if (condition === 'late') return phi == null ? '' : ` φ ${phi.toFixed(1)}`;
   if (!['down', 'suspected'].includes(condition)) return '';
   /** @type {Level[]} */
   const levels = Object.values(known.nodes.get(name)?.levels ?? {});
@@ -234,7 +261,8 @@ function showNode(row, member) {
   const condition = conditionOf(view.codes[member.slot]);
   const words = remark(member, condition);
   if (isOutdated(row.cells[1], [condition, words])) update(row.cells[1], badge(condition), element('span', { class: 'pale' }, words));
-  showGauge(row.cells[2], view.codes[member.slot], node?.runs ? undefined : firstLevel(node)?.effective_phi);
+  const phi = node?.runs ? undefined : (worstNodes.get(member.name) ?? shownNodes.get(member.name))?.phi;
+  showGauge(row.cells[2], view.codes[member.slot], phi, firstLevel(node)?.effective_phi);
   if (isOutdated(row.cells[3], [condition, node])) {
     update(row.cells[3], ...(condition === 'no-timeout' ? ['none yet'] : timeouts([member])));
   }

@@ -40,9 +40,7 @@ struct TopCommand: AsyncParsableCommand {
         try options.warnIfNothingMatches(nodes.selection)
         guard Terminal.isInteractive, !once, !options.json else {
             return try options.answer(.overview(request)) { (overview: OverviewAnswer) in
-                let table = TopTable(
-                    overview, width: nil, isForPeople: Console.isTerminal,
-                    text: TerminalText(hasUnicode: Terminal.hasUnicode))
+                let table = TopTable(overview, width: nil, text: TerminalText(hasUnicode: Terminal.hasUnicode))
                 let facts = ([overview.summary] + overview.warnings).map(table.text.plain)
                 return TopHeadline(overview: overview, text: table.text).lines() + facts + [table.heading]
                     + overview.nodes.map(table.line)

@@ -89,7 +89,7 @@ struct TopScreen {
             return wrapped(explanation.sentences) + [""] + explanation.verdicts.reversed().map(line)
         case .table:
             let (table, selected) = (
-                TopTable(state.overview, width: width - 1, order: state.request.order, isForPeople: true, text: text),
+                TopTable(state.overview, width: width - 1, order: state.request.order, text: text),
                 state.selectedRow
             )
             let count = rows - 1 - (rows > 12 ? rows / 4 + 1 : 0)

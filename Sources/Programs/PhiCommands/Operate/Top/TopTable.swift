@@ -11,7 +11,6 @@ struct TopTable {
         var order: OverviewRequest.Order?
     }
     let text: TerminalText
-    private let isForPeople: Bool
     private let now: Timestamp
     private let nameWidth, reasonWidth: Int
     /// Indices of `columns`.
@@ -20,36 +19,25 @@ struct TopTable {
     private static let columns = [
         Column(title: "SHARE", width: 5, order: .share), Column(title: "φ", width: 4, order: .phi),
         Column(title: "THRESH", width: 6),
-        Column(title: "SILENCE", width: 7), Column(title: "SUSPECTED", width: 9), Column(title: "EVERY", width: 5),
+        Column(title: "SILENCE", width: 7), Column(title: "TIMEOUT", width: 9), Column(title: "EVERY", width: 5),
         Column(title: "JITTER", width: 6, order: .jitter), Column(title: "LOSS", width: 4, order: .loss),
         Column(title: "GAPS", width: 8), Column(title: "SINCE", width: 5),
     ]
     /// The first one gives way first.
-    private static let dispensable = ["JITTER", "LOSS", "GAPS", "SHARE"]
-    /// φ and its threshold take the room of these.
-    private static let dispensableForPeople = ["SINCE", "EVERY"]
+    private static let dispensable = ["JITTER", "LOSS", "GAPS", "SHARE", "SINCE", "EVERY"]
     /// Columns give way until the reason has the wanted width, and then names until it has the minimum.
     private static let (wantedReason, minReason) = (39, 22)
 
     /// - Parameters:
     ///   - width: Nil to cut nothing.
     ///   - order: Its column stays.
-    ///   - isForPeople: False for a pipe, whose columns programs may read.
-    init(
-        _ overview: OverviewAnswer, width: Int?, order: OverviewRequest.Order = .worst, isForPeople: Bool = false,
-        text: TerminalText
-    ) {
+    init(_ overview: OverviewAnswer, width: Int?, order: OverviewRequest.Order = .worst, text: TerminalText) {
         (self.text, now) = (text, overview.at)
         let width = width ?? 10_000
         let longest = overview.nodes.map { text.name("\($0.group)/\($0.node)", within: width).columns }.max() ?? 0
-        self.isForPeople = isForPeople
         var shown = Array(Self.columns.indices)
-        if !isForPeople {
-            shown.removeAll { Self.columns[$0].title == "THRESH" || Self.columns[$0].order == .phi && order != .phi }
-        }
-        let dispensable = Self.dispensable + (isForPeople ? Self.dispensableForPeople : [])
         func rest() -> Int { shown.reduce(width - 2) { $0 - Self.columns[$1].width - 1 } }
-        for title in dispensable where rest() - longest < Self.wantedReason {
+        for title in Self.dispensable where rest() - longest < Self.wantedReason {
             shown.removeAll { Self.columns[$0].title == title && Self.columns[$0].order != order }
         }
         nameWidth = max(4, min(longest, rest() - Self.minReason))
@@ -57,11 +45,7 @@ struct TopTable {
         self.shown = shown
     }
 
-    var heading: String {
-        // Above a healthy node, SUSPECTED would read like its verdict.
-        let titles = Self.columns.map { isForPeople && $0.title == "SUSPECTED" ? "TIMEOUT" : $0.title }
-        return line(name: "NODE", titles, reason: "REASON")
-    }
+    var heading: String { line(name: "NODE", Self.columns.map(\.title), reason: "REASON") }
 
     func line(_ row: OverviewAnswer.Row) -> String {
         let state = NodeStatus.State(rawValue: row.state)
