@@ -187,7 +187,7 @@ struct UserJudge {
             records[node].stopsInRow -= 1
         }
         if second < records[node].pausedUntil || records[node].isForgotten || truth.own[node] == .finish { return true }
-        guard isStopped else { return records[node].isScaledDown && truth.ofCarriers[node] != nil }
+        guard isStopped else { return records[node].isScaledDown }
         // Until it is back, a node that has mostly been up may have been scaled down.
         let earlier = records[node].lastAbsences.dropLast()
         let span = (records[node].lastAbsences.last?.lowerBound ?? second) - (earlier.first?.lowerBound ?? second)
