@@ -43,8 +43,8 @@ struct UserJudge {
         /// For how many seconds a live view has had it as a member in its present silence.
         var timeAsDeadMember = 0
         var isMember = false
-        /// Whether it hangs or is cut off, or its carrier does.
-        var isSilent = false
+        /// Once it is forgotten, for how many seconds it must still be heard in a row until a detector knows it again.
+        var timeToBeKnown = 0
         var hasLastRunFailed = false
         var lostReportsInRow = 0
         var stopsInRow = 0
@@ -60,6 +60,8 @@ struct UserJudge {
 
     private static let window = 600
     private static let excusedStops = 4
+    /// A running node repeats its name after so many seconds.
+    private static let timeToAnnounce = 10
     /// A user waits so long for a view to change, in seconds.
     private static let patience = 60
 
@@ -96,6 +98,7 @@ struct UserJudge {
             records[node].isForgotten = true
             records[node].absences = []
             records[node].stopsInRow = 0
+            records[node].timeToBeKnown = Self.timeToAnnounce
             records[node].confirmedPause = 0..<0
         case .reload(let after): toleratedAbsence = max(toleratedAbsence, after)
         case .tune(_, let timeout): longestTimeout = max(longestTimeout, timeout)
@@ -153,10 +156,7 @@ struct UserJudge {
             let isUnread = isJob && truth.detector == .hang && records[node].lastTrouble == second - 1
             if isAway || truth.own[node] != nil || isUnheard || isUnread { records[node].lastTrouble = second }
             if isAway { noteAbsence(of: node, truth, at: second) } else { noteReturn(of: node, at: second) }
-            // A new node that is only ever heard once between long silences looks like a slow one.
-            let isSilent = [.hang, .cut].contains(truth.own[node] ?? truth.ofCarriers[node])
-            let wasSilent = exchange(&records[node].isSilent, with: isSilent)
-            if !isAway, !isJob, !wasSilent, truth.detector == nil { records[node].isForgotten = false }
+            if !isJob { followForgotten(node, isAway: isAway, truth) }
             let isExcused = isExcused(node, truth, at: second)
             if isAway, !isExcused, truth.detector == nil, truth.isReceiverUp { judge(absenceOf: node, at: second) }
             if !isJob { judge(memberNumber: node, isAway: isAway, at: second) }
@@ -175,12 +175,24 @@ struct UserJudge {
         }
     }
 
+    /// A forgotten node is known again when it starts, or has run for long enough to say its name and to show its rhythm.
+    private mutating func followForgotten(_ node: Int, isAway: Bool, _ truth: Truth) {
+        guard records[node].isForgotten else { return }
+        if isAway {
+            let willStart = Cast.ways[node] != .probed && [.crash, .stop].contains(truth.own[node])
+            records[node].timeToBeKnown = willStart ? 1 : Self.timeToAnnounce
+        } else if truth.detector == nil {
+            records[node].timeToBeKnown -= 1
+            records[node].isForgotten = records[node].timeToBeKnown > 0
+        }
+    }
+
     /// A pause, finished work, and a scale-down are excuses. So is a stop, four times in a row.
     private mutating func isExcused(_ node: Int, _ truth: Truth, at second: Int) -> Bool {
         let isStopped = truth.own[node] == .stop && Cast.ways[node] != .job && Cast.ways[node] != .probed
         if isStopped {
             if records[node].lastStop < second - Self.window / 2 { records[node].stopsInRow = 0 }
-            if records[node].lastStop < second - 1 { records[node].stopsInRow += 1 }
+            if records[node].lastStop < second - 1, !records[node].isScaledDown { records[node].stopsInRow += 1 }
             records[node].lastStop = second
         } else if records[node].lastStop == second - 1, second < records[node].pausedUntil {
             // The pause has excused this stop, so it is none of the four.
