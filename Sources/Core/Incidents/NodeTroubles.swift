@@ -207,6 +207,8 @@ struct NodeTroubles: Sendable {
             node.carrier = nil
         }
         if reason != .left, !fleet[slot].isPaused { warnIfFlapping(slot, at: now) }
+        // Failures in a pause do not count, so the node may have become steady while it was suspected.
+        if unstable.contains(slot), !fleet.isFlapping(slot, at: now) { timers[slot] = now }
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {

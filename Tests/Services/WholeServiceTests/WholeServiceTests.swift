@@ -24,6 +24,12 @@ import Testing
         #expect(try StoryWorld(Story(faults: [loop, hang])).play() == [])
     }
 
+    @Test(.tags(.slow)) func `ends the warning about a loop that has ended in a pause of alerts`() throws {
+        let loop = Fault(part: .group("web"), kind: .crash, start: 690, down: 5, up: 7, times: 45)
+        let pause = Command(kind: .pause(.node(6), seconds: 433, isAlertsOnly: true), second: 1045)
+        #expect(try StoryWorld(Story(seed: 1731, faults: [loop], commands: [pause])).play() == [])
+    }
+
     @Test(.tags(.slow)) func `tells of a run that has failed while the detector hung, and of its end`() throws {
         let hang = Fault(part: .detector, kind: .hang, start: 703, down: 468)
         let world = try StoryWorld(Story(faults: [hang, Fault(part: .node(26), kind: .crash, start: 800, down: 32)]))
