@@ -77,12 +77,15 @@ package final class DetectorPoller: Sendable {
     /// - Parameter stored: Nil if the cluster is read through its detectors.
     private func pollCluster(_ stored: ClusterPauses?) -> Answers {
         if let stored { return Answers(alertPauses: try? stored.read().ofAlerts) }
-        do {
-            var client = try ControlClient(anyOf: feed.controls)
-            return Answers(alertPauses: try client.status(within: .seconds(2)).alertPauses ?? [])
-        } catch {
-            return Answers()
+        for endpoint in feed.controls {
+            do {
+                var client = try ControlClient(endpoint: endpoint)
+                return Answers(alertPauses: try client.status(within: .seconds(2)).alertPauses ?? [])
+            } catch {
+                // The detectors share their pauses, so the next one will do.
+            }
         }
+        return Answers()
     }
 
     package func stop() { wishes.withLock { $0.isStopped = true } }

@@ -16,7 +16,7 @@ extension VerdictFeed {
         let nodes = suspicions.map { try? NodeIdentity(group: $0.group, name: $0.node) }
         let unknown = suspicions.map { _ in Standing.unknown }
         // The detectors of a cluster share their pauses, so any of them will do.
-        var sources = [controls + others]
+        var sources = [others.isEmpty ? controls : others]
         var required = 1
         var isOnlyJudge = false
         switch self {
@@ -32,7 +32,12 @@ extension VerdictFeed {
         case .detector: isOnlyJudge = others.isEmpty
         case .journal: break
         }
-        let answers = sources.compactMap { try? Self.describe(nodes, atAnyOf: $0) }
+        let answers = sources.compactMap { endpoints -> [NodesAnswer.Node?]? in
+            for endpoint in endpoints {
+                if let found = try? Self.describe(nodes, at: endpoint) { return found }
+            }
+            return nil
+        }
         guard answers.count >= required else { return unknown }
         return suspicions.indices.map { index in
             let opinions = answers.compactMap { $0[index] }
@@ -44,9 +49,8 @@ extension VerdictFeed {
     }
 
     /// - Returns: Nil if the detector has just started, and may not have heard its nodes yet. A node is nil if the detector does not know it.
-    private static func describe(_ nodes: [NodeIdentity?], atAnyOf endpoints: [Endpoint]) throws -> [NodesAnswer.Node?]?
-    {
-        var client = try ControlClient(anyOf: endpoints)
+    private static func describe(_ nodes: [NodeIdentity?], at endpoint: Endpoint) throws -> [NodesAnswer.Node?]? {
+        var client = try ControlClient(endpoint: endpoint)
         do {
             let uptime = try client.status(within: .seconds(2)).uptimeSeconds
             guard uptime > SelfObservation.reconnectionTime.nanoseconds.seconds else { return nil }
