@@ -8,7 +8,7 @@ package enum Standing: Hashable, Sendable {
     case suspended
     /// No detector can tell at present.
     case unknown
-    /// The node has had another verdict since.
+    /// The node has had another verdict since. A node that is dropped for its silence, or for lack of room, keeps its suspicion.
     case over
 }
 
@@ -31,7 +31,7 @@ struct Standings: Sendable {
         count += 1
         if isFollowed { nodes[message.subject, default: Node()].waiting += 1 }
         guard var node = nodes[message.subject] else { return count }
-        if case .transition(let change) = message, node.verdicts[change.level]?.verdict != change.to {
+        if case .transition(let change) = message, change.replaces(node.verdicts[change.level]?.verdict) {
             node.verdicts[change.level] = (change.to, count)
             if change.to == .suspected { node.isHeardAgain = false }
         }
@@ -53,6 +53,13 @@ struct Standings: Sendable {
         else { return nil }
         if present.since > number { return .over }
         return change.to == .suspected && node.isHeardAgain ? .suspended : .holds
+    }
+}
+
+extension TransitionMessage {
+    fileprivate func replaces(_ verdict: Verdict?) -> Bool {
+        let isDropped = to == .forgotten && !isForgottenByOperator
+        return to != verdict && !(isDropped && verdict == .suspected)
     }
 }
 

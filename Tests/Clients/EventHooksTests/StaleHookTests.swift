@@ -53,6 +53,15 @@ import Testing
         #expect(try bench.cursor.contains(#""through":2"#))
     }
 
+    @Test(arguments: [nil, "retention", "displaced", "state-lost"])
+    func `still holds for a forgotten node, unless an operator has forgotten it`(cause: String?) throws {
+        let bench = try HookBench(hearsOfRecoveries: false)
+        try bench.receive(1, of: "a", to: .suspected, isWanted: true)
+        try bench.receive(2, of: "a", to: .forgotten, cause: cause, isWanted: false)
+        bench.hooks.noteAllRead()
+        #expect(bench.stop().map(\.id) == (cause == nil ? [] : ["7-1"]))
+    }
+
     @Test func `waits for the end of a pause, and keeps no other node waiting`() throws {
         let bench = try HookBench(gathering: .seconds(1), hearsOfRecoveries: false)
         bench.paused.put("a")
