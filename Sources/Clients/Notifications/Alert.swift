@@ -205,8 +205,13 @@ struct Alert: Sendable {
         }
     }
 
-    mutating func end(_ reason: Incident.EndReason, _ summary: String, at now: Instant, time: Timestamp) {
+    /// - Parameter quoted: The incident whose summary is part of this one.
+    mutating func end(
+        _ reason: Incident.EndReason, _ summary: String, quoting quoted: Incident? = nil, at now: Instant,
+        time: Timestamp
+    ) {
         var last = largest
+        last.times.all += (quoted ?? record.incident).times.all
         last.revision = record.incident.revision
         last.isSilenced = record.incident.isSilenced
         last.pause = record.incident.pause

@@ -1,5 +1,7 @@
 import PhiAccrual
 import PhiEvents
+import PhiIncidents
+import PhiRequests
 
 extension Delivery {
     /// The first line of a text, which may be all that a phone shows. It says what is down, or back.
@@ -9,9 +11,9 @@ extension Delivery {
         let urgent = messages.filter { $0.phase == phase }.sorted { $0.incident.count > $1.incident.count }
         guard let first = urgent.first else { return "" }
         guard urgent.count > 1 else {
-            return first.lead + ReceiverClock(receiver).localized(first.incident.summary).escapingControls
+            return first.lead + ReceiverClock(receiver).localized(first.incident).summary.escapingControls
         }
-        let named = urgent.filter { $0.lead == first.lead }.prefix(3).map(\.incident.gist)
+        let named = urgent.filter { $0.lead == first.lead }.prefix(3).map(\.incident.titleWithSize)
         let rest = urgent.count - named.count
         return first.lead + named.joined(separator: "; ") + (rest > 0 ? "; and \(rest) more" : "")
     }
@@ -33,9 +35,21 @@ extension Message {
 }
 
 extension Incident {
-    /// The summary without its cause.
-    var gist: String {
-        let end = summary.firstRange(of: ": ")?.lowerBound ?? summary.endIndex
-        return String(summary[..<(endReason == nil ? end : summary.endIndex)]).escapingControls.cut(toBytes: 100)
+    /// What it is about, in the same few words for as long as it is open. At its end, how it has ended.
+    var title: String {
+        let title =
+            switch kind {
+            case _ where ended != nil: summary
+            case .node: "\(subject) is down"
+            case .domain where subject == "all": "Many nodes are down"
+            case .domain where subject == group: "Outage of group \(subject)"
+            case .domain: "Outage of \(subject)"
+            case .group: "\(subject) has too few nodes"
+            case .unstable: "\(subject) is unstable"
+            case .blind: (healthRule ?? .unknown).title + (group.map { " (group \($0))" } ?? "")
+            }
+        return title.escapingControls.cut(toBytes: 100)
     }
+
+    fileprivate var titleWithSize: String { ended == nil && count > 1 ? "\(title) (\(count) nodes)" : title }
 }

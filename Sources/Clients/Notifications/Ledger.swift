@@ -129,7 +129,8 @@ struct Ledger: Sendable {
     ) {
         guard var alert = alerts[id] else { return }
         if alert.record.key?.isFormer == true, state.incident.ended == nil {
-            alert.end(.merged, "continues in a new alert: \(state.incident.summary)", at: now, time: time)
+            let summary = "continues in a new alert: \(state.incident.summary)"
+            alert.end(.merged, summary, quoting: state.incident, at: now, time: time)
         } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
             alert.noteTakeover()
         } else {

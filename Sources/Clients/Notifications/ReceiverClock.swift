@@ -14,12 +14,22 @@ struct ReceiverClock {
         return "\(zone.reading(at: unix)) UTC" + (offset == 0 ? "" : CivilZone.name(ofOffset: offset))
     }
 
-    /// Converts the times in a sentence of an incident. They are in UTC there, because all observers must write the same sentence.
-    func localized(_ sentence: String) -> String {
-        guard sentence.contains(" UTC") else { return sentence }
-        return sentence.replacing(/(due |last success | at |\()(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC(?![-+])/) {
-            match in
-            Timestamp("\(match.2)T\(match.3).000000000Z").map { match.1 + text($0) } ?? String(match.0)
-        }
+    /// The incident, with the times of its sentences in this zone.
+    func localized(_ incident: Incident) -> Incident {
+        let times = incident.times.all[...]
+        var incident = incident
+        incident.summary = localized(incident.summary, times)
+        incident.cause = incident.cause.map { localized($0, times) }
+        incident.runs = incident.runs.map { localized($0, times) }
+        incident.times = NamedTimes()
+        return incident
+    }
+
+    /// It never searches what it has written, because one time in this zone may read like another one in UTC.
+    private func localized(_ sentence: String, _ times: ArraySlice<Timestamp>) -> String {
+        guard let time = times.first else { return sentence }
+        return sentence.split(separator: time.forPeople, omittingEmptySubsequences: false)
+            .map { localized(String($0), times.dropFirst()) }
+            .joined(separator: text(time))
     }
 }

@@ -53,7 +53,7 @@ struct Text: Hashable, Sendable {
         if let message = messages.first, messages.count == 1 {
             title = "Phi: incident \(message.word)" + (message.wasMissed && isAlarm ? " earlier, and over by now" : "")
             summary =
-                clock.localized(message.incident.summary).escapingControls.cut(toBytes: 3 * size.bytesPerLine) + "\n"
+                clock.localized(message.incident).summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine) + "\n"
             lines = message.incident.details(size, clock)
         } else {
             title = Self.title(of: messages)
@@ -77,18 +77,18 @@ struct Text: Hashable, Sendable {
         let firing = messages.filter { $0.phase == .firing }
         let ordered = firing + messages.filter { $0.phase != .firing }
         let lines = ordered.prefix(size.incidents).map { message in
-            let incident = message.incident
+            let incident = clock.localized(message.incident)
             let cause = incident.cause.map { ". The alert was: \($0)" } ?? ""
             let host = incident.host.map { ". \($0)" } ?? ""
             let since = incident.ended == nil ? "since" : "began"
             return
-                "\(message.word): \(clock.localized(incident.summary)) (\(since) \(clock.text(incident.began)))\(clock.localized(cause))\(host)"
+                "\(message.word): \(incident.summary) (\(since) \(clock.text(incident.began)))\(cause)\(host)"
                 .escapingControls
                 .cut(toBytes: size.bytesPerLine)
         }
         let rest = messages.count - lines.count
         let runs = size.lines(
-            of: firing.flatMap(\.incident.runs).map(clock.localized) + firing.flatMap(\.incident.outputBlocks),
+            of: firing.flatMap { clock.localized($0.incident).runs } + firing.flatMap(\.incident.outputBlocks),
             beside: lines)
         return lines + runs + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
     }
@@ -110,12 +110,13 @@ extension Message {
 extension Incident {
     /// What a person needs to know beside the summary, one fact in each line.
     func details(_ size: Text.Size, _ clock: ReceiverClock) -> [String] {
+        let local = clock.localized(self)
         let lines = [
             pauseLine(clock), nodeLine(naming: size.nodes), labelLine, timeLine(clock),
-            cause.map { "The alert was: \(clock.localized($0))" },
+            local.cause.map { "The alert was: \($0)" },
         ]
         let ofHost = [host?.escapingControls.cut(toBytes: size.bytesPerLine)].compactMap(\.self)
-        let ofJobs = size.lines(of: runs.map(clock.localized) + outputBlocks, beside: [summary] + ofHost)
+        let ofJobs = size.lines(of: local.runs + outputBlocks, beside: [summary] + ofHost)
         return (ended == nil ? ofHost + ofJobs : [])
             + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
     }

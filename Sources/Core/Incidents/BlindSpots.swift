@@ -7,6 +7,7 @@ struct BlindSpots: Sendable {
 
     private struct Spot {
         var summary: String
+        var times: [Timestamp] = []
         let since: Instant
         /// When it has lasted long enough for an incident.
         let due: Instant
@@ -36,13 +37,17 @@ struct BlindSpots: Sendable {
     // MARK: Inputs
 
     /// - Parameter sentence: Why the observer cannot judge; nil if it can again.
-    mutating func set(_ kind: HealthIssue.Kind, about detail: String? = nil, _ sentence: String?, at now: Instant) {
+    mutating func set(
+        _ kind: HealthIssue.Kind, about detail: String? = nil, _ sentence: String?, times: [Timestamp] = [],
+        at now: Instant
+    ) {
         guard let rule = kind.rule.incident else { return assertionFailure("\(kind) has no incident") }
         let subject = Subject(rule, about: detail, isGroup: kind != .source)
         guard let summary = sentence?.cut(to: 1000) else {
             return end(subject, Finding.End(reason: .recovered, summary: rule.end(detail)), at: now)
         }
         begin(subject, summary, at: now)
+        spots[subject]?.times = times
     }
 
     private mutating func begin(_ subject: Subject, _ summary: String, at now: Instant) {
@@ -189,6 +194,7 @@ struct BlindSpots: Sendable {
         guard moment.now >= spot.due else { return nil }
         let began = moment.time(of: spot.since)
         var trouble = Finding.Trouble(summary: spot.summary, began: began, origin: (subject.name, began))
+        trouble.times = spot.times
         trouble.isSilenced = subject.isAboutHolds && fleet.hasMostlyPausedAlerts(in: subject.group)
         return .trouble(trouble)
     }

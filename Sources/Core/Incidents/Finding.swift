@@ -47,6 +47,8 @@ enum Finding {
     }
     struct Trouble {
         var summary: String
+        /// The instants that the summary names, apart from those of its members' runs.
+        var times: [Timestamp] = []
         var began: Timestamp
         /// A name and a time on which all observers of the same events agree. The id of the incident is made of them.
         var origin: (name: String, at: Timestamp)

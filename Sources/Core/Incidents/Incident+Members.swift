@@ -10,7 +10,7 @@ extension Incident {
     private static let maxLabelBytes = 4096
     private static let anyLabel: [String: [String]] = ["*": []]
 
-    /// Sets the count, the names, the runs, the line about hosts, and the shared labels.
+    /// Sets the count, the names, the runs and their times, the line about hosts, and the shared labels.
     package mutating func name(_ members: [IncidentState.Member]) {
         count = members.count
         nodes = members.prefix(Self.maxNamedNodes).map(\.identity.description)
@@ -22,6 +22,8 @@ extension Incident {
                 runs.append("\(member.identity): \(failure)".escapingControls)
             }
         }
+        let described = members.filter(\.isInSummary) + newest.prefix(Self.maxRuns)
+        times.all += Set(described.flatMap { $0.failedRun?.times ?? [] }).subtracting(times.all)
         host = members.hostLine
         outputs = []
         var seen: Set<String> = []

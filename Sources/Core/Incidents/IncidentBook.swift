@@ -102,6 +102,7 @@ struct IncidentBook: Sendable {
         let earlier = self[subject]
         var incident = earlier ?? newIncident(about: subject, trouble)
         incident.summary = trouble.summary.escapingControls
+        incident.times = NamedTimes(trouble.times)
         incident.isSilenced = trouble.isSilenced
         incident.name(trouble.members)
         incident.notePause(of: trouble.members, among: trouble.pauses)

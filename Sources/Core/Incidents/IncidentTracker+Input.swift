@@ -33,8 +33,9 @@ extension IncidentTracker {
         case silentCarriers([Carrier])
         /// The groups whose suspicions the cluster holds; nil stands for all groups.
         case holdsOfCluster([String?])
-        /// An issue of the observer whose kind has an incident, with its summary; nil once it is over.
-        case health(HealthIssue.Kind, about: String? = nil, String?)
+        /// An issue of the observer whose kind has an incident, with its summary and the instants that it names. The summary is nil
+        /// once the issue is over.
+        case health(HealthIssue.Kind, about: String? = nil, String?, times: [Timestamp] = [])
         /// All nodes whose refusal has an incident. They get no incidents of their own meanwhile.
         case refusedNodes(Set<NodeIdentity>)
         case settings(IncidentSettings)

@@ -217,7 +217,8 @@ package struct IncidentTracker: Sendable {
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
         case .silentCarriers(let all): troubles.replaceSilentCarriers(by: all, at: now)
         case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
-        case .health(let kind, let detail, let summary): blindSpots.set(kind, about: detail, summary, at: now)
+        case .health(let kind, let detail, let summary, let times):
+            blindSpots.set(kind, about: detail, summary, times: times, at: now)
         case .refusedNodes(let all): troubles.replaceRefusedNodes(by: all, at: now)
         case .settings(let settings):
             self.settings = settings

@@ -159,32 +159,34 @@ extension AccessControl {
         let survey = survey(at: now)
         let open = Set(former.filter { $0.kind == .refusal }.compactMap(\.topic.detail))
         let refusals = refusalAlerts(in: survey, after: open, at: now)
-        var issues = expiryAlerts(in: survey).map { HealthIssue(.expiry, about: $0, $1) }
+        var issues = expiryAlerts(in: survey)
         issues += refusals.map { HealthIssue(.refusal, about: $0, $1) }
         issues.add(.lockout, addresses.lastingProblem(at: now) ?? lockouts.first)
         return (issues, Set(survey.refused.keys.filter { refusals[$0.group] != nil }))
     }
 
-    /// By group.
-    private func expiryAlerts(in survey: Entrance.Survey) -> [String: String] {
+    /// At most one for each group.
+    private func expiryAlerts(in survey: Entrance.Survey) -> [HealthIssue] {
         let rules = rules
-        var alerts: [String: String] = [:]
+        var alerts: [String: HealthIssue] = [:]
         for holder in rules.expiring(at: Self.now).reversed() {
-            let time = Timestamp(unixNanoseconds: holder.expiry).forPeople
+            let time = Timestamp(unixNanoseconds: holder.expiry)
             for group in survey.users[holder.fingerprint, default: [:]].keys {
-                alerts[group] =
-                    "The key \(holder.name) expires at \(time), and nodes of group \(group) still use it: give them a new one, and restart them"
+                let sentence =
+                    "The key \(holder.name) expires at \(time.forPeople), and nodes of group \(group) still use it: give them a new one, and restart them"
+                alerts[group] = HealthIssue(.expiry, about: group, sentence, times: [time])
             }
         }
         // A job is not suspected before its next run, so the warning must outlast the expiry.
         for (key, groups) in survey.users {
             guard let holder = rules.lapsed(key) else { continue }
             for group in groups.keys {
-                alerts[group] =
+                let sentence =
                     "The key \(holder.name) has expired, and nodes of group \(group) still use it: give them a new one"
+                alerts[group] = HealthIssue(.expiry, about: group, sentence)
             }
         }
-        return alerts
+        return Array(alerts.values)
     }
 
     /// By group.

@@ -49,7 +49,7 @@ import Testing
     @Test(arguments: [
         (Incident.Kind.domain, "db", "3 of 3 nodes of group db are down", "Outage of group db"),
         (.domain, "rack=2", "3 of 3 nodes with rack=2 are down", "Outage of rack=2"),
-        (.blind, "access/expiring/db", "The key of group db expires: renew it", "The key of group db expires"),
+        (.blind, "access/expiring/db", "The key of group db expires: renew it", "A key expires (group db)"),
     ])
     func `says in its subject what is wrong`(kind: Incident.Kind, subject: String, summary: String, expected: String) {
         var incident = Incident.down("a")

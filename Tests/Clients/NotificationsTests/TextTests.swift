@@ -22,7 +22,7 @@ import Testing
         delivery.messages = [Message(.closed, .down("b").closed()), Message(.opened, .down("a"))]
         #expect(delivery.headline == "db/a is down")
         delivery.messages.append(Message(.opened, IncidentState.rack(members).incident))
-        #expect(delivery.headline == "3 nodes with rack=2 are down; db/a is down")
+        #expect(delivery.headline == "Outage of rack=2 (3 nodes); db/a is down")
         delivery.messages = [Message(.closed, .down("b").closed(.merged))]
         #expect(delivery.headline.hasPrefix("Update: "))
     }
@@ -59,11 +59,17 @@ import Testing
         receiver.zone = "+05:30"
         var bench = Bench([receiver])
         bench.reconciler.origin = Origin(scope: "here", page: "http://127.0.0.1:7780/", isPageLocal: true)
-        bench.update(Incident.down("a").changed { $0.summary += " (due 1970-01-01 20:00:00 UTC)" })
+        // The job has printed a time of its own, and the last success is as long before the run as the zone is ahead.
+        bench.update(
+            Incident.down("a").changed {
+                $0.summary += ": at 1970-01-01 09:00:00 UTC (due 1970-01-01 20:00:00 UTC; 1970-01-01 14:30:00 UTC)"
+                $0.times = NamedTimes([52_200, 72_000].map { Timestamp(unixNanoseconds: $0 * 1_000_000_000) })
+            })
         bench.run(for: .zero)
         #expect(
             texts(bench) == [
-                "db/a is down (due 1970-01-02 01:30:00 UTC+05:30)\nSince 1970-01-01 05:30:00 UTC+05:30\nSent by here"
+                "db/a is down: at 1970-01-01 09:00:00 UTC (due 1970-01-02 01:30:00 UTC+05:30; 1970-01-01 20:00:00 UTC+05:30)"
+                    + "\nSince 1970-01-01 05:30:00 UTC+05:30\nSent by here"
             ])
         #expect(bench.state.lacksLink == true)
     }

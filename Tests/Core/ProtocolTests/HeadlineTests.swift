@@ -34,7 +34,9 @@ import Testing
     @Test(arguments: Problem.Kind.allCases) func `is not green while there is a problem`(kind: Problem.Kind) {
         var headline = Headline(incidents: OpenIncidents()) { $0 == .up ? 2 : 0 }
         headline.mention([Problem(kind, "something is wrong: mend it")])
-        #expect(headline.severity == .warning && !headline.text.contains("mend it"))
+        #expect(headline.severity == .warning)
+        // The sentence about a receiver has no advice.
+        #expect(kind == .receiver || !headline.text.contains("mend it"))
     }
 
     @Test func `tells a fresh suspicion from an outage`() {

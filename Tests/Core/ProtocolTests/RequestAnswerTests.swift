@@ -265,7 +265,7 @@ import Testing
             level: "evict", effectivePolicy: .init(policy: .phi(8), origin: Origin(.tune)),
             timeouts: summary(of: [capped]),
             afterDay: summary(of: [usual]).range)
-        #expect(settling.warning?.hasSuffix("until Phi has learned more") == true)
+        #expect(settling.warning == nil)
         #expect(settling.sentence.hasSuffix("It will settle at about 4 s within a day."))
         #expect(warning([ordered])?.contains("the level before it") == true)
         #expect(warning([longest, capped], source: .standard) == nil)

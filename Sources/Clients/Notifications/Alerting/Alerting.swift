@@ -176,7 +176,9 @@ package struct Alerting: Sendable {
         for former in exchange(&view.health, with: issues) where !present.contains(former.topic) {
             tracker.apply(.health(former.kind, about: former.topic.detail, nil), at: now)
         }
-        for issue in issues { tracker.apply(.health(issue.kind, about: issue.topic.detail, issue.summary), at: now) }
+        for issue in issues {
+            tracker.apply(.health(issue.kind, about: issue.topic.detail, issue.summary, times: issue.times), at: now)
+        }
     }
 
     // MARK: Results

@@ -101,7 +101,7 @@ private struct PostedAlert: Encodable {
         if let scope = message.key?.sentScope { labels["phi_scope"] = scope }
         annotations = Self.annotations(for: incident.labels)
         let clock = ReceiverClock(delivery.receiver)
-        annotations["summary"] = clock.localized(incident.summary)
+        annotations["summary"] = clock.localized(incident).summary
         annotations["incident"] = incident.id
         annotations["agent"] = delivery.origin.agent
         annotations["count"] = "\(incident.count)"

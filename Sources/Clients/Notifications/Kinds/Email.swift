@@ -196,22 +196,7 @@ private struct Mail {
         let message = delivery.messages[0]
         let reply = message.thread == nil ? "" : "Re: "
         let step = message.step == .opened && message.phase == .firing ? "" : "[\(message.word)] "
-        return "\(reply)\(step)\(sender) \(delivery.isTest ? "A test of Phi" : topic(of: message.incident))"
-    }
-
-    private static func topic(of incident: Incident) -> String {
-        guard incident.ended == nil else { return incident.gist }
-        let subject = incident.subject.escapingControls
-        return switch incident.kind {
-        case .node: "\(subject) is down"
-        case .domain where subject == "all": "Many nodes are down"
-        case .domain where subject == incident.group: "Outage of group \(subject)"
-        case .domain: "Outage of \(subject)"
-        case .group: "\(subject) has too few nodes"
-        case .unstable: "\(subject) is unstable"
-        // Its subject is a code, such as `access/expiring/db`.
-        case .blind: incident.gist
-        }
+        return "\(reply)\(step)\(sender) \(delivery.isTest ? "A test of Phi" : message.incident.title)"
     }
 
     private static func isPlain(_ line: String) -> Bool {

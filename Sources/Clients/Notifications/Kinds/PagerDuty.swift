@@ -72,7 +72,7 @@ private struct PagerDutyEvent: Encodable {
         key = Self.key(of: message)
         guard isFiring else { return }
         payload = Payload(
-            summary: ReceiverClock(delivery.receiver).localized(incident.summary).cut(toBytes: 1024),
+            summary: ReceiverClock(delivery.receiver).localized(incident).summary.cut(toBytes: 1024),
             source: incident.subject.cut(toBytes: 255),
             severity: incident.severity, class: incident.kind.rawValue, group: incident.group,
             timestamp: incident.began,

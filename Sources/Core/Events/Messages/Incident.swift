@@ -75,6 +75,8 @@ public struct Incident: Hashable, Sendable {
     package var node: String?
     /// For each of its jobs, one line that says what went wrong, the newest first. A job that the summary describes has none.
     package var runs: [String] = []
+    /// Those in its summary, its cause, and its runs.
+    package var times = NamedTimes()
     /// What its failed jobs have printed, each after a line with the name of the job. Equal texts appear once.
     package var outputs: [String] = []
     /// One sentence that says whether the machines of its nodes still answer; nil if that is not known.

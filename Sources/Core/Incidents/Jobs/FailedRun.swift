@@ -16,6 +16,8 @@ struct FailedRun: Sendable {
     private(set) var lastSuccess: Timestamp?
     /// When the run was due, the last success, and what ends the alert.
     private var circumstances: String
+    /// The instants that its description may name. They are not saved, because a snapshot brings them again.
+    private(set) var times: [Timestamp] = []
     /// When the next run is due, if this one has failed before its time. It is not saved, because a snapshot brings it again.
     private var nextRun: Timestamp?
     /// When the reason last changed in a way that receivers must be told; nil if it never did.
@@ -41,6 +43,7 @@ struct FailedRun: Sendable {
         }
         output = run.output
         lastSuccess = run.lastSuccess
+        times = [run.started, run.due, run.lastSuccess].compactMap(\.self)
         var facts: [String] = []
         // A run by hand may fail long before the next one is due.
         if let due = run.due, due > time { nextRun = due }
@@ -76,6 +79,7 @@ struct FailedRun: Sendable {
         }
         guard later.time == time else { return }
         circumstances = later.circumstances
+        times = later.times
         nextRun = later.nextRun
         successBeforeMiss = later.successBeforeMiss
     }

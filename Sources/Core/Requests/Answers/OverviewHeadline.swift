@@ -57,10 +57,9 @@ package struct Headline: Codable, Hashable, Sendable {
             $0.kind != Problem.Kind.incident.rawValue && $0.kind != Problem.Kind.hold.rawValue
         }
         if let first = untold.first {
-            let brief = first.text.split(separator: ": ").first ?? ""
             let more = untold.count > 1 ? ", and \(counted(untold.count - 1, "further problem"))" : ""
             let cannotJudge = first.kind == Problem.Kind.overload.rawValue && severity == .ok
-            text = (cannotJudge ? "No node can be judged" : text) + "; \(brief)\(more)"
+            text = (cannotJudge ? "No node can be judged" : text) + "; \(first.brief)\(more)"
         }
         if severity != .outage { severity = .warning }
     }

@@ -28,6 +28,24 @@ public struct Problem: Codable, Hashable, Sendable {
         self.node = node?.description
     }
 
+    /// A few words for a headline. The text may go on with a cause and with advice.
+    package var brief: String {
+        switch Kind(rawValue: kind) {
+        case .address: "the detector cannot be reached at an address"
+        case .overload: "the detector is overloaded or stalled"
+        case .hold: "suspicions are held"
+        case .store: "the detector has trouble with its stored state"
+        case .limit: "a limit is reached"
+        case .cluster: "the cluster has a problem"
+        case .gossip: "gossip has a problem"
+        case .refusedSender: "\(node ?? "a sender") is refused"
+        case .sharedName: "several senders use \(node.map { "the name \($0)" } ?? "one name")"
+        case .reload: "the configuration was not reloaded"
+        case .roles: "a role file is invalid"
+        case .expiringKey: "a key expires soon"
+        case .receiver, .incident, nil: text
+        }
+    }
     /// Whether views show it in a table of its own, with more details.
     package var hasOwnView: Bool { kind == Kind.receiver.rawValue || kind == Kind.incident.rawValue }
     package var sentence: String {

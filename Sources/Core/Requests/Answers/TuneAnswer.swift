@@ -76,9 +76,6 @@ package struct TimeoutSummary: Sendable {
     /// Hosts pause for seconds, so a timeout up to this is not too long at any interval.
     private static let shortTimeout: Int64 = 5_000_000_000  // ns
 
-    private static let atMaximum = "each node has the longest timeout that the policy allows"
-    static let atMaximumForNow = "\(atMaximum), but only until Phi has learned more"
-
     /// Why the policy is hardly useful for these nodes.
     fileprivate func warnings(of policy: Policy, level: String, afterDay: TimeoutRange?) -> [String] {
         var warnings = [policy.warning(level: level, interval: longestInterval)].compactMap(\.self)
@@ -96,8 +93,10 @@ package struct TimeoutSummary: Sendable {
             if case .time(let time)? = policy.after { policy.within == nil && timeouts.allSatisfy { $0 == time } } else
             { false }
         if settled.all > 0, settled.atMaximum == settled.all, !isMinimum {
-            let staysAtMaximum = afterDay?.atMaximum == afterDay?.nodes
-            warnings.append(staysAtMaximum ? "\(Self.atMaximum), so no timeout adapts" : Self.atMaximumForNow)
+            // Timeouts that are at the maximum only until Phi has learned more need no warning.
+            if afterDay?.atMaximum == afterDay?.nodes {
+                warnings.append("each node has the longest timeout that the policy allows, so no timeout adapts")
+            }
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
                 "the level before it has the same timeout for all nodes, and this level may not suspect a node earlier")

@@ -78,12 +78,10 @@ extension TuneAnswer {
     public var sentence: String { sentences(about: nil).joined(separator: " ") }
 
     package func sentences(about scope: PolicyScope?) -> [String] {
-        // The outlook says that with figures.
-        let warnings = warning?.split(separator: "; ").filter { $0 != TimeoutSummary.atMaximumForNow } ?? []
-        return [
+        [
             change(of: scope), allows.outlook(afterDay: afterDay, under: policy),
             jobs.map(Explanation.ownRule(ofJobs:)),
-            warnings.isEmpty ? nil : "Warning: \(warnings.joined(separator: "; ")).",
+            warning.map { "Warning: \($0)." },
         ].compactMap(\.self)
     }
 

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiEvents
 
 /// Something that is wrong with a detector itself, or with what it needs to judge its nodes.
 ///
@@ -38,12 +39,18 @@ package struct HealthIssue: Hashable, Sendable {
     package let topic: Topic
     /// Without a full stop.
     package let sentence: String
+    /// The instants that the sentence names.
+    package let times: [Timestamp]
     /// Nil unless it is about one node.
     package let node: NodeIdentity?
 
-    package init(_ kind: Kind, about detail: String? = nil, _ sentence: String, node: NodeIdentity? = nil) {
+    package init(
+        _ kind: Kind, about detail: String? = nil, _ sentence: String, times: [Timestamp] = [],
+        node: NodeIdentity? = nil
+    ) {
         topic = Topic(kind, about: detail)
         self.sentence = sentence
+        self.times = times
         self.node = node
     }
 

@@ -25,11 +25,9 @@ function lastRun({ runs, unknown_run: unknown }) {
   const run = runs.find(({ status }) => status !== 'unfinished');
   if (!run) return [element('p', {}, 'No run has ended yet.')];
   const took = run.duration_seconds == null ? '' : ` It took ${duration(run.duration_seconds)}.`;
-  // The reason ends with the same words as the output.
-  const reason = run.output && run.reason?.startsWith('exit status') ? run.reason.split(':')[0] : run.reason;
   return [
     element('p', {}, badge(STATES[run.status], run.status), ` ${ago(run.at)}, at ${time(run.at)}.${took}`),
-    ...(reason && (reason !== run.reason || !run.output) ? [element('p', { class: 'error' }, marked(reason))] : []),
+    ...(run.reason ? [element('p', { class: 'error' }, marked(run.reason))] : []),
     ...(run.output ? [lines(run.output)] : []),
   ];
 }

@@ -85,11 +85,12 @@ struct DetectionChores {
             .filter { fleet.pauses.alertPause(of: $0.job, labels: fleet.labels[$0.job], at: now) == nil }
         issues.removeAll { $0.kind == .unknownRuns }
         for (group, runs) in Dictionary(grouping: due, by: \.job.group).sorted(by: { $0.key < $1.key }) {
-            let all = runs.map { "\($0.job) (\(Timestamp(unixNanoseconds: $0.run.time).forPeople))" }
-            let named = all.sorted().prefix(Self.maxNamed).joined(separator: ", ")
-            let rest = all.count > Self.maxNamed ? ", and \(all.count - Self.maxNamed) more" : ""
+            let first = runs.sorted { $0.job.name < $1.job.name }.prefix(Self.maxNamed)
+            let times = first.map { Timestamp(unixNanoseconds: $0.run.time) }
+            let named = zip(first, times).map { "\($0.job) (\($1.forPeople))" }.joined(separator: ", ")
+            let rest = runs.count > first.count ? ", and \(runs.count - first.count) more" : ""
             let cause = "the result of the last run is unknown, because the detector was down or out of reach"
-            issues.append(HealthIssue(.unknownRuns, about: group, "\(cause): \(named)\(rest)"))
+            issues.append(HealthIssue(.unknownRuns, about: group, "\(cause): \(named)\(rest)", times: times))
         }
     }
 }
