@@ -31,4 +31,6 @@ package enum IncidentTiming {
     static let runAfterPause = Duration.seconds(900)
     /// Timeouts that differ by less than the lower bound are alike. Failures further apart than the upper bound have no common cause.
     static let together = Duration.seconds(20)...Duration.seconds(600)
+    /// Two restarts of a node that are reported within this time were read from a queue together.
+    static let sameReading = Duration.milliseconds(100)
 }

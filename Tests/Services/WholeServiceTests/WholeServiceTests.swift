@@ -1,5 +1,8 @@
+import PhiEvents
 import PhiTestSupport
 import Testing
+
+@testable import PhiNotifications
 
 @Suite struct `The whole service` {
     @Test(Soak.service.trait) func `does what a user expects in generated stories`() throws {
@@ -24,6 +27,19 @@ import Testing
         #expect(try StoryWorld(Story(faults: [loop, hang])).play() == [])
     }
 
+    @Test(
+        .tags(.slow),
+        arguments: [
+            (up: 4, times: 6, warns: false), (up: 90, times: 6, warns: false), (up: 20, times: 40, warns: true),
+        ])
+    func `warns of restarts during a hang of the detector only if they go on`(up: Int, times: Int, warns: Bool) throws {
+        let hang = Fault(part: .detector, kind: .hang, start: 100, down: 700)
+        let loop = Fault(part: .node(17), kind: .crash, start: 120, down: 4, up: up, times: times)
+        let world = try StoryWorld(Story(faults: [hang, loop]))
+        #expect(try world.play(until: 1000) == [])
+        #expect(world.messages.contains { $0.message.incident.nodes == ["edge/n5"] } == warns, "\(world.summaries)")
+    }
+
     @Test(.tags(.slow)) func `ends the warning about a loop that has ended in a pause of alerts`() throws {
         let loop = Fault(part: .group("web"), kind: .crash, start: 690, down: 5, up: 7, times: 45)
         let pause = Command(kind: .pause(.node(6), seconds: 433, isAlertsOnly: true), second: 1045)
@@ -35,6 +51,24 @@ import Testing
         let world = try StoryWorld(Story(faults: [hang, Fault(part: .node(26), kind: .crash, start: 800, down: 32)]))
         #expect(try world.play(until: 1200) == [])
         #expect(world.summaries.count { $0.hasPrefix("jobs/n1 ") } == 2, "\(world.summaries)")
+    }
+
+    @Test(.tags(.slow)) func `lists each time that an alert names, also after a restart`() throws {
+        let faults = [
+            Fault(part: .node(26), kind: .crash, start: 200, down: 300),
+            Fault(part: .node(27), kind: .hang, start: 200, down: 300),
+            Fault(part: .detector, kind: .stop, start: 400, down: 5),
+        ]
+        let world = try StoryWorld(Story(faults: faults))
+        _ = try world.play(until: 700)
+        var count = 0
+        for incident in world.messages.map(\.message.incident) {
+            let sentences = [incident.summary, incident.cause ?? ""] + incident.runs
+            let named = sentences.joined().matches(of: /[-\d]{10} [:\d]{8} UTC/).map { String($0.output) }
+            #expect(Set(named).isSubset(of: incident.times.all.map(\.forPeople)), "\(sentences)")
+            count += named.count
+        }
+        #expect(count >= 4)
     }
 
     @Test(.tags(.slow)) func `keeps a job's excuse for the downtime that loses its ping`() throws {

@@ -77,6 +77,8 @@ struct FailedRun: Sendable {
             output = later.output
             noteFailure(later.reason, at: later.time)
         }
+        // A restored run may have followed the one that the snapshot has, and still be described by its times.
+        if times.isEmpty { times = later.times }
         guard later.time == time else { return }
         circumstances = later.circumstances
         times = later.times
