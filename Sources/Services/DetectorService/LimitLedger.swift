@@ -53,12 +53,13 @@ final class LimitLedger: Sendable {
     private static let memoryOfPeers = 128 << 20  // bytes
 
     init(_ limits: ServiceConfiguration.Limits) {
-        connectionLimit = limits.connections ?? ConnectionWatch.maxConnections
+        connectionLimit =
+            limits.connections ?? min(ConnectionWatch.maxConnections, MemoryAllowance.ofProcess.connections)
         subscriptionLimit = limits.subscriptions
         memoryLimit = limits.memory
         state = Mutex(
             State(entries: [
-                .nodes: Entry(limit: limits.nodes), .newNodes: Entry(limit: limits.newNodes?.rate),
+                .nodes: Entry(limit: limits.maxNodes), .newNodes: Entry(limit: limits.newNodes?.rate),
                 .connections: Entry(limit: connectionLimit), .subscriptions: Entry(limit: limits.subscriptions),
                 .replies: Entry(limit: limits.replies), .memory: Entry(limit: limits.memory),
             ]))

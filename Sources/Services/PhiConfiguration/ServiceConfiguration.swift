@@ -90,8 +90,9 @@ package struct ServiceConfiguration: Hashable, Sendable {
     }
 
     package struct Limits: Hashable, Sendable {
-        /// Maximum number of nodes.
-        package var nodes = 1_000_000
+        /// Maximum number of nodes; nil: what the memory allows.
+        package var nodes: Int?
+        package var maxNodes: Int { nodes ?? MemoryAllowance.ofProcess.nodes }
         /// Maximum number of events kept for subscribers that missed some.
         package var events = 100_000
         /// How long events are kept for people.
@@ -103,7 +104,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package var memory: Int?
         /// How fast new nodes are admitted; nil: as fast as they come.
         package var newNodes: NewNodeRate? = NewNodeRate()
-        /// Maximum number of TCP connections; nil: what the limit on open files allows.
+        /// Maximum number of TCP connections; nil: what the memory and the limit on open files allow.
         package var connections: Int?
         /// Maximum number of subscriptions on one connection.
         package var subscriptions = 1000
@@ -119,9 +120,9 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package static let bytesPerNode = 2300
 
         var warnings: [String] {
-            guard let memory, memory / Self.bytesPerNode < nodes else { return [] }
+            guard let memory, memory / Self.bytesPerNode < maxNodes else { return [] }
             let (size, number) = (ByteCount.notation(memory), memory / Self.bytesPerNode)
-            return ["limits.nodes is \(nodes), but limits.memory, \(size), holds only about \(number) nodes"]
+            return ["limits.nodes is \(maxNodes), but limits.memory, \(size), holds only about \(number) nodes"]
         }
     }
 

@@ -146,7 +146,8 @@ import Testing
             "trust_again_after: 0", #"phi.yaml:1: trust_again_after must be a whole number from 1 to 1000, found "0""#),
         Mistake(
             "limits: {nodes: 99999999999999999999}",
-            #"phi.yaml:1: limits.nodes must be a whole number from 1 to 2147483647, found "99999999999999999999""#),
+            #"phi.yaml:1: limits.nodes must be a whole number from 1 to 2147483647, or auto, found "99999999999999999999""#
+        ),
         Mistake(
             "record: {folder: r, file_size: 64}",
             #"phi.yaml:1: "64" is not a size: write a number with a unit, such as 500KB, 64MB, or 1GB"#),
@@ -297,7 +298,7 @@ import Testing
             ])
         #expect(
             problems(options: [.init("--max-nodes", "limits", "nodes", text: "0")]) == [
-                #"--max-nodes: limits.nodes must be a whole number from 1 to 2147483647, found "0""#
+                #"--max-nodes: limits.nodes must be a whole number from 1 to 2147483647, or auto, found "0""#
             ])
         #expect(
             problems(options: ["x", "y", "x"].map { .init("--expect", "groups", "edge", "expect", list: [$0]) }) == [

@@ -96,7 +96,7 @@ struct GossipCommand: AsyncParsableCommand {
         try [bind].requireLocal(unless: security.key != nil || security.isInsecure)
         gossip.state = configuration.state
         gossip.settings.retention = configuration.retention.nanoseconds
-        gossip.settings.maxNodes = min(gossip.settings.maxNodes, configuration.limits.nodes)
+        gossip.settings.maxNodes = min(gossip.settings.maxNodes, configuration.limits.maxNodes)
         if let mistake = gossip.mistake { throw ValidationError(mistake) }
         guard configuration.probe == nil else {
             throw ValidationError(

@@ -5,14 +5,20 @@ extension ConfigurationKey {
         "limits",
         .mapping([
             .init(
-                "limits.nodes", .wholeNumber(\.limits.nodes, in: 1...Int(Int32.max)),
+                "limits.nodes",
+                .automatic(
+                    \.limits.nodes, expected: "a whole number from 1 to \(Int32.max), or auto",
+                    parse: { try WrittenValue.wholeNumber($0, in: 1...Int(Int32.max)) }, notation: \.description),
                 options: [
-                    .text("--max-nodes", help: "Maximum number of nodes (default 1000000).", example: "10000")
+                    .text(
+                        "--max-nodes", help: "Maximum number of nodes (default: what fits into the memory).",
+                        example: "10000")
                 ],
                 meaning: """
                     Maximum number of nodes: 1 to 2147483647. Beyond it, a new node \
                     [replaces one that left or is dead](../explanation/incidents.md#a-full-detector). Without such a node, the \
-                    new one is refused, and an alert says so.
+                    new one is refused, and an alert says so. `auto`: as many as fit into the memory of the machine, the \
+                    container, or the systemd unit, and at most a million.
                     """),
             .init(
                 "limits.events", .wholeNumber(\.limits.events, in: 1...Int(Int32.max)),
@@ -77,7 +83,7 @@ extension ConfigurationKey {
                 meaning: """
                     Maximum number of TCP connections. At the limit, peers cannot connect, and connections that never carried a \
                     heartbeat are closed. `auto`: the system's limit on open files minus 256, or minus a quarter of it if that \
-                    is less than 256.
+                    is less than 256. It is lower if so many connections would not fit into the memory.
                     """),
             .init(
                 "limits.subscriptions", .wholeNumber(\.limits.subscriptions, in: 1...1_000_000),

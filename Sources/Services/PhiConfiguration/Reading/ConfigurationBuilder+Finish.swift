@@ -123,11 +123,12 @@ extension ConfigurationBuilder {
                 configuration.expected.append(node)
             }
         }
-        if let last = expected.last, configuration.expected.count > configuration.limits.nodes {
+        if let last = expected.last, configuration.expected.count > configuration.limits.maxNodes {
             let count = configuration.expected.count
             report(
                 last.location,
-                "expect lists \(count) nodes, but limits.nodes is only \(configuration.limits.nodes): raise the limit")
+                "expect lists \(count) nodes, but limits.nodes is only \(configuration.limits.maxNodes): raise the limit"
+            )
         }
     }
 
