@@ -20,10 +20,16 @@ struct API: Sendable {
     }
     let detector: ServedDetector
     // Apart, so that readers cannot keep an operator waiting.
-    private let reads = RequestLane(capacity: 128), changes = RequestLane(capacity: 128)
-    private let arrivals = RequestLane(capacity: 32), whatIfs = RequestLane(capacity: 1)
+    private let reads = RequestLane(capacity: 128, timeLimit: timeToRead)
+    private let changes = RequestLane(capacity: 128, timeLimit: timeToChange)
+    private let arrivals = RequestLane(capacity: 32, timeLimit: timeToRead)
+    private let whatIfs = RequestLane(capacity: 1, timeLimit: timeToChange)
     /// After a start, these wait until the history is read.
-    private let past = RequestLane(capacity: 128)
+    private let past = RequestLane(capacity: 128, timeLimit: timeToRead)
+
+    /// `ConnectionLimits` closes a connection three seconds later, so the client still learns why it gets no answer.
+    static let timeToRead = Duration.seconds(12)
+    private static let timeToChange = Duration.seconds(72)
 
     /// - Returns: JSON.
     func answer(

@@ -38,7 +38,7 @@ final class Broadcasts: Sendable {
     private let scope: VerdictScope
     private let connections: ConnectionTable
     /// For listeners that take a snapshot, or are behind.
-    private let repairs = RequestLane(capacity: ConnectionTable.maxListeners)
+    private let repairs = RequestLane(capacity: ConnectionTable.maxListeners, timeLimit: API.timeToRead)
 
     /// The event publisher wakes no thread for HTTP. It is asked this often instead.
     private static let period = Duration.milliseconds(100)

@@ -10,6 +10,8 @@ struct Failure: Error {
 
     static let noAnswer = Failure(
         .serviceUnavailable, .refused, "the detector does not answer: it is starting or stalled")
+    static let late = Failure(
+        .serviceUnavailable, .busy, "the detector is too busy to answer in time: try again in a few seconds")
 
     init(_ status: HTTPResponse.Status, _ code: ControlError.Code, _ message: String) {
         (self.status, error) = (status, ControlError(code, message))

@@ -4,6 +4,7 @@ import PhiEvents
 /// bounded share of the service's threads.
 actor RequestLane {
     private let capacity: Int
+    private let timeLimit: Duration
     private var count = 0
     private var last: Task<Void, Never>?
     private var earliest = ContinuousClock.now
@@ -14,28 +15,41 @@ actor RequestLane {
     /// A request that waited for longer has hardly a client any more, and a change must not come as a surprise.
     private static let maxDelay = Duration.seconds(10)
 
-    /// - Parameter capacity: How many requests may run or wait.
-    init(capacity: Int) { self.capacity = capacity }
+    /// - Parameters:
+    ///   - capacity: How many requests may run or wait.
+    ///   - timeLimit: From the arrival of a request until its answer. The connection must stay open for longer.
+    init(capacity: Int, timeLimit: Duration) {
+        self.capacity = capacity
+        self.timeLimit = timeLimit
+    }
 
-    /// - Throws: `busy` if the lane is full.
+    /// - Throws: `busy` if the lane is full, and `Failure.late` at the time limit.
     func run<Value: Sendable>(_ request: @escaping @Sendable () async throws -> Value) async throws -> Value {
         guard count < capacity else { throw Self.busy }
         count += 1
-        defer { count -= 1 }
-        let task = Task(executorPreference: HTTPThread.shared) { [last, arrival = ContinuousClock.now] in
+        let (answers, continuation) = AsyncThrowingStream<Value, any Error>.makeStream()
+        last = Task(executorPreference: HTTPThread.shared) { [last, arrival = ContinuousClock.now] in
             await last?.value
-            return try await self.perform(request, waitingSince: arrival)
+            do { continuation.yield(try await self.perform(request, waitingSince: arrival)) } catch {
+                continuation.finish(throwing: error)
+            }
         }
-        last = Task(executorPreference: HTTPThread.shared) { _ = await task.result }
-        return try await task.value
+        let timer = Task(executorPreference: HTTPThread.shared) { [timeLimit] in
+            try await Task.sleep(for: timeLimit)
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        for try await answer in answers { return answer }
+        throw Failure.late
     }
 
     private func perform<Value: Sendable>(
         _ request: @Sendable () async throws -> Value, waitingSince arrival: ContinuousClock.Instant
     ) async throws -> Value {
+        defer { count -= 1 }
         if earliest > .now { try await Task.sleep(until: earliest) }
         let start = ContinuousClock.now
-        guard start - arrival < Self.maxDelay else { throw Self.busy }
+        guard start - arrival < Self.maxDelay else { throw Failure.late }
         defer { earliest = .now + min(Self.maxPause, (.now - start) * 3) }
         return try await request()
     }
