@@ -64,7 +64,7 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
         return fingerprint([kind.name, name, account ?? "", filter] + Self.words(of: alertLabels))
     }
 
-    var filter: NodeSelection {
+    package var filter: NodeSelection {
         NodeSelection(
             groups: group.map { [$0] } ?? [], names: NameList(node.map { [$0] } ?? []),
             labels: labels.sorted { $0.key < $1.key }.map { LabelPattern(name: $0, value: $1) })

@@ -83,20 +83,30 @@ package struct ControlClient: ~Copyable {
 
     /// All nodes that the service knows. `timeout` applies to each page of them.
     package mutating func nodes(within timeout: Duration) throws -> [NodesAnswer.Node] {
+        try nodes(matching: .all, within: timeout).nodes
+    }
+
+    /// All pages in one answer. `timeout` applies to each of them.
+    package mutating func nodes(matching filter: NodeFilter, within timeout: Duration) throws -> NodesAnswer {
         struct PageEnd: Codable, Sendable { var cursor: Int? }
         func page(from cursor: Int) -> ControlFrame {
-            ControlFrame(.detector(.nodes(from: cursor, limit: ControlRequest.pageLimit)))
+            ControlFrame(.detector(.matchingNodes(filter, from: cursor, limit: ControlRequest.pageLimit)))
         }
-        var nodes: [NodesAnswer.Node] = []
+        var all = NodesAnswer(nodes: [], cursor: nil)
+        var others: [String: [String: Int]] = [:]
         var request = try send(page(from: 0), within: timeout)
         while true {
             // The detector makes the next page while this one is decoded.
             let (end, json): (PageEnd, [UInt8]) = try receiveAnswer(to: request)
             let next = try end.cursor.map { try send(page(from: $0), within: timeout) }
-            nodes += try decode(json, to: request.frame, as: NodesAnswer.self).ok?.nodes ?? []
-            guard let next else { return nodes }
+            let answer = try decode(json, to: request.frame, as: NodesAnswer.self).ok
+            all.nodes += answer?.nodes ?? []
+            others.merge(answer?.others ?? [:]) { $0.merging($1, uniquingKeysWith: +) }
+            guard let next else { break }
             request = next
         }
+        all.others = others
+        return all
     }
 
     package mutating func request<Answer: Codable & Sendable>(

@@ -16,6 +16,8 @@ extension IncidentTracker {
         case pauses([NodeIdentity: Incident.Pause], Timestamp)
         /// All pauses of alerts. They may come before the first snapshot.
         case alertPauses([AlertPause])
+        /// The pauses of alerts that name one of these nodes as their target. All others stay.
+        case alertPausesOfNodes([NodeIdentity: [AlertPause]])
         /// The present labels of some nodes.
         case labels([NodeIdentity: [String: String]])
         /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.

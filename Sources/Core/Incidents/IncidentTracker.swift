@@ -176,8 +176,9 @@ package struct IncidentTracker: Sendable {
         blindSpots.set(.restartLoop, shortRuns.isLoop ? summary : nil, at: now)
     }
 
-    private mutating func followAlertPauses(at now: Instant) {
-        troubles.followAlertPauses(at: now)
+    /// - Parameter nodes: Nil for all.
+    private mutating func followAlertPauses(of nodes: [NodeIdentity]? = nil, at now: Instant) {
+        troubles.followAlertPauses(of: nodes, at: now)
         blindSpots.reviewHolds(at: now)
     }
 
@@ -209,6 +210,9 @@ package struct IncidentTracker: Sendable {
         case .pauses(let all, let time): troubles.replacePauses(all, at: Moment(now: now, time: time))
         case .alertPauses(let all):
             if troubles.fleet.alertPauses.replace(by: all, at: now) { followAlertPauses(at: now) }
+        case .alertPausesOfNodes(let pauses):
+            troubles.fleet.alertPauses.replace(ofNodes: pauses, at: now)
+            followAlertPauses(of: Array(pauses.keys), at: now)
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
         case .awaitsRestoredNodes(let isAwaiting): shortRuns.note(awaitsNodes: isAwaiting)

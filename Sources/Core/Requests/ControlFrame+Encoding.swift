@@ -32,9 +32,11 @@ extension ControlFrame {
         case .matchingNodes(let filter, let cursor, let limit):
             self.init(id: id, do: .nodes, to: .all(filter.nodes))
             (self.cursor, self.limit, state, fields) = (cursor, limit, filter.state?.rawValue, filter.fields?.sorted())
+            having = filter.having?.map(\.rawValue).sorted()
         case .overview(let overview):
             self.init(id: id, do: .overview, to: .all(overview.nodes))
             (order, limit) = (overview.order.rawValue, overview.limit)
+            if overview.needsReview { review = true }
         case .groups(let cursor, let limit):
             self.init(id: id, do: .groups)
             (self.cursor, self.limit) = (cursor, limit)
@@ -61,6 +63,9 @@ extension ControlFrame {
             if !pause.reason.isEmpty { reason = pause.reason }
         case .resume(let target): self.init(id: id, do: .resume, to: target)
         case .forget(let target): self.init(id: id, do: .forget, to: target)
+        case .forgetInStates(let selection, let states):
+            self.init(id: id, do: .forget, to: .all(selection))
+            state = states.map(\.rawValue).sorted().joined(separator: ",")
         case .record(let isOn):
             self.init(id: id, do: .record)
             on = isOn

@@ -59,7 +59,12 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var on: Bool?
     /// `nodes`: only nodes in this state.
     /// `events`, `snapshot`, `wait`: of the transitions, only those into or out of this state, or of several with commas.
+    /// `forget`: only nodes in this state, or in one of several with commas.
     package var state: String?
+    /// `nodes`: only nodes with one of these traits.
+    package var having: [String]?
+    /// `overview`: whether to add the review.
+    package var review: Bool?
     /// `nodes`: only these fields of each node.
     package var fields: [String]?
     /// `overview`: what the nodes are sorted by.
@@ -71,7 +76,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on, own
-        case from, to, nodes, labels, state, fields, order, buckets, outages
+        case from, to, nodes, labels, state, fields, order, buckets, outages, having, review
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -103,6 +108,8 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         pauseFlags.untilHeard = try object.decodeIfPresent(Bool.self, forKey: .untilHeard)
         state = try object.decodeIfPresent(String.self, forKey: .state)
         fields = try object.decodeIfPresent([String].self, forKey: .fields)
+        having = try object.decodeIfPresent([String].self, forKey: .having)
+        review = try object.decodeIfPresent(Bool.self, forKey: .review)
         order = try object.decodeIfPresent(String.self, forKey: .order)
         buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
         outages = try object.decodeIfPresent(Int.self, forKey: .outages)
@@ -133,6 +140,8 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         try object.encodeIfPresent(pauseFlags.untilHeard, forKey: .untilHeard)
         try object.encodeIfPresent(state, forKey: .state)
         try object.encodeIfPresent(fields, forKey: .fields)
+        try object.encodeIfPresent(having, forKey: .having)
+        try object.encodeIfPresent(review, forKey: .review)
         try object.encodeIfPresent(order, forKey: .order)
         try object.encodeIfPresent(buckets, forKey: .buckets)
         try object.encodeIfPresent(outages, forKey: .outages)

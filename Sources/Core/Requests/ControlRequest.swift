@@ -37,6 +37,8 @@ package enum DetectorRequest: Hashable, Sendable {
     case pause(PauseRequest)
     case resume(NodeTarget)
     case forget(NodeTarget)
+    /// Only those of the nodes that are in one of these states.
+    case forgetInStates(NodeSelection, Set<NodeStatus.State>)
     case record(Bool)
 }
 
@@ -150,8 +152,8 @@ extension ControlFrame.Action {
         case .incidents: ["cursor", "limit"]
         case .availability:
             ["nodes", "group", "labels", "level", "from", "to", "seconds", "buckets", "limit", "outages"]
-        case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
-        case .overview: ["nodes", "group", "labels", "order", "limit"]
+        case .nodes: ["node", "nodes", "group", "labels", "state", "having", "fields", "cursor", "limit"]
+        case .overview: ["nodes", "group", "labels", "order", "limit", "review"]
         case .groups: ["cursor", "limit"]
         case .events, .snapshot: ["since", "epoch", "prefix", "state", "limit"]
         case .wait: ["since", "epoch", "prefix", "state"]
@@ -163,7 +165,8 @@ extension ControlFrame.Action {
         case .suggest: ["nodes", "group", "labels"]
         case .pause: ["node", "nodes", "group", "labels", "seconds", "until_heard", "own", "reason"]
         case .pauseAlerts: ["node", "nodes", "group", "labels", "seconds", "reason"]
-        case .resume, .forget: ["node", "nodes", "group", "labels"]
+        case .resume: ["node", "nodes", "group", "labels"]
+        case .forget: ["node", "nodes", "group", "labels", "state"]
         case .record: ["on"]
         case .backup: ["from", "cursor"]
         }
@@ -191,9 +194,9 @@ extension ControlFrame {
             return .detector(.nodes(from: cursor ?? 0, limit: boundedLimit))
         case .overview:
             let order = try OverviewRequest.Order(order ?? "worst", as: "order")
-            return .detector(
-                .overview(
-                    OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)))
+            var request = OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)
+            request.needsReview = review ?? false
+            return .detector(.overview(request))
         case .groups: return .detector(.groups(from: max(0, cursor ?? 0), limit: boundedLimit))
         case .events: return .events(try query(.all))
         case .snapshot: return .events(try query(.snapshot))
@@ -227,7 +230,7 @@ extension ControlFrame {
                         isAlertsOnly: action == .pauseAlerts, isOwn: action == .pause && pauseFlags.own == true,
                         reason: reason ?? "")))
         case .resume: return .detector(.resume(try target()))
-        case .forget: return .detector(.forget(try target()))
+        case .forget: return .detector(try forgetting())
         case .record:
             guard let on else { throw missing("on", "\"on\": true") }
             return .detector(.record(on))
@@ -257,6 +260,20 @@ extension ControlFrame {
         return .all(try selection(labels: labels ?? []))
     }
 
+    private func forgetting() throws(ControlError) -> DetectorRequest {
+        guard let state else { return .forget(try target()) }
+        let states = try state.split(separator: ",", omittingEmptySubsequences: false).map {
+            name throws(ControlError) in
+            try NodeStatus.State(String(name), as: "state")
+        }
+        let selection =
+            switch node == nil ? .all(try selection(labels: labels ?? [])) : try target() {
+            case .all(let selection): selection
+            case .node(let identity): NodeSelection(.node(identity))
+            }
+        return .forgetInStates(selection, Set(states))
+    }
+
     private func selection(labels: [String] = []) throws(ControlError) -> NodeSelection {
         let selection = try NodeSelection(
             groups: group.map { [$0] } ?? [], nodes: nodes.map { [$0] } ?? [], labels: labels)
@@ -271,6 +288,9 @@ extension ControlFrame {
         return NodeFilter(
             nodes: try selection(labels: labels ?? []),
             state: try state.map { text throws(ControlError) in try NodeStatus.State(text, as: "state") },
+            having: try having.map { names throws(ControlError) in
+                Set(try names.map { name throws(ControlError) in try NodeTrait(name, as: "item of \"having\"") })
+            },
             fields: fields.map(Set.init))
     }
 

@@ -71,7 +71,7 @@ extension ControlRequest {
             return .read
         case .tune: return .tune
         case .pause, .resume: return .pause
-        case .forget: return .forget
+        case .forget, .forgetInStates: return .forget
         case .record: return .record
         }
     }

@@ -77,7 +77,8 @@ final class HookBench: Sendable {
     }
 
     /// Further events may follow at once.
-    func receive(_ sequence: UInt64, of node: String, to verdict: Verdict, cause: String? = nil, isWanted: Bool) throws {
+    func receive(_ sequence: UInt64, of node: String, to verdict: Verdict, cause: String? = nil, isWanted: Bool) throws
+    {
         var change = TransitionMessage(about: try NodeIdentity(group: "edge", name: node), level: "evict")
         change.place = EventPosition(epoch: 7, sequence: sequence, previous: 0, at: Timestamp(unixNanoseconds: 0))
         change.to = verdict

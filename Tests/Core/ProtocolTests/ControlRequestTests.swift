@@ -77,6 +77,10 @@ import Testing
         ),
         (#"{"do":"suggest","group":"lab","id":0}"#, .detector(.suggest(NodeSelection(groups: ["lab"])))),
         (#"{"do":"wait","id":0,"limit":5,"since":3}"#, .events(EventQuery(.news, since: 3, epoch: nil, limit: 5))),
+        (
+            #"{"do":"forget","id":0,"state":"left,suspected"}"#,
+            .detector(.forgetInStates(NodeSelection(), [.left, .suspected]))
+        ),
         (#"{"do":"forget","id":0,"node":"lab/a"}"#, .detector(.forget(.node(lab("a"))))),
         (#"{"do":"record","id":0,"on":true}"#, .detector(.record(true))),
         (

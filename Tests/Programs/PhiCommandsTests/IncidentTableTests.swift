@@ -53,15 +53,13 @@ private func incident(_ kind: Incident.Kind, _ summary: String, nodes: [String],
 }
 
 @Suite struct `A degraded node` {
-    private func node(_ name: String, timeout: Double, every: Double = 1, samples: Int = 100) -> NodesAnswer.Node {
-        NodesAnswer.Node(
-            group: "web", node: name, key: name, state: "trusted", late: false, incarnation: 1, life: 1, restarts: 0,
-            sequence: 9, phi: 0, silenceSeconds: 0, expectedSeconds: every, missing: 0, discarded: 0, samples: samples,
-            labels: [:], levels: ["suspect": .init(state: "trusted", secondsLeft: 1, thresholdSeconds: timeout)])
+    private func node(_ name: String, timeout: Double, every: Double = 1, samples: Int = 100) -> DegradedNode.Peer? {
+        guard let identity = try? NodeIdentity(group: "web", name: name) else { return nil }
+        return DegradedNode.Peer(identity, timeout: timeout, interval: every, samples: samples, isSelected: name == "d")
     }
-    private func degraded(_ other: NodesAnswer.Node, except exempt: Set<String> = []) -> [String] {
-        let peers = ["a", "b", "c"].map { node($0, timeout: 3) }
-        return DegradedNode.all(among: peers + [other], at: "suspect", except: exempt).map(\.sentence)
+    private func degraded(_ other: DegradedNode.Peer?) -> [String] {
+        let peers = ["a", "b", "c"].map { node($0, timeout: 3) } + [other]
+        return DegradedNode.all(among: peers.compactMap(\.self)).map(\.sentence)
     }
 
     @Test func `has a timeout far beyond that of its group`() {
@@ -72,10 +70,10 @@ private func incident(_ kind: Incident.Kind, _ summary: String, nodes: [String],
         #expect(degraded(node("d", timeout: 6)).isEmpty)
     }
 
-    @Test func `is not one that is young, sends at another rate, or has its own policy`() {
+    @Test func `is not one that is young, sends at another rate, or is not selected`() {
         #expect(degraded(node("d", timeout: 15, samples: 5)).isEmpty)
         #expect(degraded(node("d", timeout: 30, every: 10)).isEmpty)
         #expect(degraded(node("d", timeout: 1, every: 0.01)).isEmpty)
-        #expect(degraded(node("d", timeout: 15), except: ["web/d"]).isEmpty)
+        #expect(degraded(node("e", timeout: 15)).isEmpty)
     }
 }

@@ -75,12 +75,12 @@ private func words(_ line: String) -> String {
         let detectors = try opinions.indices.map {
             try VantagePoint(events: Endpoint("ipc://e\($0)"), control: Endpoint("ipc://c\($0)"))
         }
-        let reports = opinions.map { nodes -> Result<StatusCommand.Report, any Error> in
+        let reports = opinions.map { nodes -> Result<StatusReport, any Error> in
             guard let nodes else { return .failure(Unreachable()) }
             let service = StatusAnswer(
                 epoch: 1, sequence: 1, uptimeSeconds: 1, levels: [.init(name: "suspect", policy: "phi=8")],
                 nodes: nodes.count, heartbeats: [:], malformed: [:], timestampUncertaintySeconds: 0, endpoints: [:])
-            return .success(StatusCommand.Report(service: service, nodes: nodes))
+            return .success(StatusReport(service: service, nodes: nodes))
         }
         return OpinionTable(of: try Quorum(of: detectors), reports)
     }

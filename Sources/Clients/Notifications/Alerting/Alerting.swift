@@ -158,7 +158,8 @@ package struct Alerting: Sendable {
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { effects.needsSnapshot = true }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { effects.needsEventsSince = lastEventTime }
         case .missedEvents, .pastSuspicion, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers,
-            .alertPauses, .silentCarriers, .holdsOfCluster, .health, .refusedNodes, .awaitsRestoredNodes:
+            .alertPauses, .alertPausesOfNodes, .silentCarriers, .holdsOfCluster, .health, .refusedNodes,
+            .awaitsRestoredNodes:
             break
         }
     }

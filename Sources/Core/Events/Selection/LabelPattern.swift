@@ -10,6 +10,8 @@ package struct LabelPattern: Hashable, Sendable, CustomStringConvertible {
     private let negatedName: String?
 
     package var description: String { value.map { "\(name)=\($0)" } ?? name }
+    /// Nil if a node without the label may match too.
+    var wantedValues: NameList? { negatedName == nil ? values : nil }
     var count: Int { max(1, values.count) }
 
     /// - Throws: If the name is empty.

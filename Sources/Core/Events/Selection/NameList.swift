@@ -19,6 +19,12 @@ package struct NameList: Hashable, Sendable {
         excluded = items.filter(Self.isExclusion).map { String($0.dropFirst()).trimmedSetting }
     }
 
+    /// Names are bytes, so two lists that only look alike differ.
+    package static func == (a: NameList, b: NameList) -> Bool {
+        a.text == b.text && (a.text ?? "").utf8.elementsEqual((b.text ?? "").utf8) && a.included == b.included
+            && a.excluded == b.excluded
+    }
+
     package var selectsAll: Bool { text == nil }
     package var count: Int { included.count + excluded.count }
     /// The name, if the list is one name without any notation.

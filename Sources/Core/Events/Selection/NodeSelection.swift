@@ -58,10 +58,13 @@ package struct NodeSelection: Hashable, Sendable, CustomStringConvertible {
         return parts.isEmpty ? "all nodes" : parts.joined(separator: ", ")
     }
 
+    /// Whether a detector accepts it in a request.
+    package var isWithinLimit: Bool { count <= Self.maxItems }
+    private var count: Int { labels.reduce(groups.count + names.count) { $0 + $1.count } }
+
     /// - Throws: If it is too long for a detector.
     package func requireLimit() throws(ControlError) {
-        let count = labels.reduce(groups.count + names.count) { $0 + $1.count }
-        guard count > Self.maxItems else { return }
+        guard !isWithinLimit else { return }
         throw ControlError(
             .malformed,
             "the selection has \(count) names and patterns, and the maximum is \(Self.maxItems): use patterns")

@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiRequests
 
 /// The pauses that spare only people. The detector goes on suspecting their nodes, so its events say nothing about them. Instead the
-/// observer gets the whole list whenever it changes.
+/// observer gets the whole list, or the part about some nodes, whenever that changes.
 struct AlertPauses: Sendable {
     /// The next list says that a pause is over, and whether a window follows it at once. A subscriber asks for that list every three
     /// seconds. If no list comes, the pause ends this much later by itself.
@@ -11,19 +11,27 @@ struct AlertPauses: Sendable {
     private struct Entry {
         let pause: AlertPause
         let end: Instant
+
+        init(_ pause: AlertPause, at now: Instant) {
+            self.pause = pause
+            end = now + Duration(bounding: pause.secondsLeft) + AlertPauses.timeForNextList
+        }
     }
 
-    /// The last list, without the times that change while it stays the same.
-    private var listed: [AlertPause] = []
+    /// The last list, without the times that change while it stays the same. It is nil once a part of it was replaced.
+    private var listed: [AlertPause]? = []
     private var ofNodes: [NodeIdentity: [Entry]] = [:]
-    private var ofSelections: [Entry] = []
+    private var ofSelections = SelectionTable<[Entry]>()
+    /// No pause ends earlier. It is nil only if there is none.
     private(set) var nextEnd: Instant?
 
     /// Of the pauses that cover the node, the one that ends last.
     func pause(of node: NodeIdentity, labels: [String: String]) -> Incident.Pause? {
         guard nextEnd != nil else { return nil }
-        let covering = (ofSelections + ofNodes[node, default: []]).filter { $0.pause.covers(node, labels: labels) }
-        return covering.max { $0.end < $1.end }.map { Incident.Pause(until: $0.pause.until, reason: $0.pause.reason) }
+        let selecting = ofSelections.selections(containing: node, labels: labels).flatMap { ofSelections[$0] ?? [] }
+        let covering = (selecting + ofNodes[node, default: []]).filter { !$0.pause.resumed.contains(node) }
+        let last = covering.max { ($0.end, $0.pause.reason) < ($1.end, $1.pause.reason) }
+        return last.map { Incident.Pause(until: $0.pause.until, reason: $0.pause.reason) }
     }
 
     /// - Returns: Whether anything has changed.
@@ -32,24 +40,33 @@ struct AlertPauses: Sendable {
         for index in timeless.indices { timeless[index].secondsLeft = 0 }
         guard timeless != listed else { return false }
         listed = timeless
-        keep(pauses.map { Entry(pause: $0, end: now + Duration(bounding: $0.secondsLeft) + Self.timeForNextList) })
+        keep(pauses.map { Entry($0, at: now) })
         return true
     }
 
-    /// - Returns: Whether a pause has ended.
+    mutating func replace(ofNodes pauses: [NodeIdentity: [AlertPause]], at now: Instant) {
+        listed = nil
+        for (node, own) in pauses {
+            let entries = own.map { Entry($0, at: now) }
+            ofNodes[node] = entries.isEmpty ? nil : entries
+            nextEnd = earliest(nextEnd, entries.map(\.end).min())
+        }
+    }
+
+    /// - Returns: Whether a pause may have ended.
     mutating func removeEnded(at now: Instant) -> Bool {
         guard let nextEnd, nextEnd <= now else { return false }
-        keep((ofSelections + ofNodes.values.joined()).filter { $0.end > now })
+        keep((Array(ofSelections.values.joined()) + ofNodes.values.joined()).filter { $0.end > now })
         return true
     }
 
     private mutating func keep(_ entries: [Entry]) {
         ofNodes = [:]
-        ofSelections = []
+        ofSelections = SelectionTable()
         for entry in entries {
             switch entry.pause.target {
             case .node(let node): ofNodes[node, default: []].append(entry)
-            case .all: ofSelections.append(entry)
+            case .all(let selection): ofSelections[selection] = (ofSelections[selection] ?? []) + [entry]
             }
         }
         nextEnd = entries.map(\.end).min()
@@ -75,8 +92,10 @@ extension NodeTroubles {
     }
 
     /// Call it when `Fleet.alertPauses` has changed.
-    mutating func followAlertPauses(at now: Instant) {
-        for slot in fleet.slots.values.sorted() {
+    /// - Parameter nodes: Those that the change may concern; nil for all.
+    mutating func followAlertPauses(of nodes: [NodeIdentity]?, at now: Instant) {
+        let slots = nodes?.compactMap { fleet.slots[$0] } ?? Array(fleet.slots.values)
+        for slot in slots.sorted() {
             let node = fleet[slot]
             let isCovered = fleet.alertPauses.pause(of: node.identity, labels: node.labels) != nil
             guard isCovered || node.hasPausedAlerts else { continue }

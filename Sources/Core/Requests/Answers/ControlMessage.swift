@@ -218,6 +218,8 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
     public var nodes: [Node]
     /// Where the next page starts; nil after the last.
     public var cursor: Int?
+    /// By group and state, the numbers of the nodes that `having` has left out of this page. Nodes without a name have the group "".
+    package var others: [String: [String: Int]]?
 
     package init(nodes: [Node], cursor: Int?) { (self.nodes, self.cursor) = (nodes, cursor) }
 }

@@ -1,7 +1,7 @@
 import PhiEvents
 
 extension NodesAnswer {
-    /// The same bytes as `WireJSON.encode`, some ten times faster: `phi status` asks for all nodes.
+    /// The same bytes as `WireJSON.encode`, some ten times faster: `phi status --all` asks for all nodes.
     package var json: [UInt8] { json(fields: nil) }
 
     /// - Parameter fields: Of each node; nil for all.
@@ -10,6 +10,10 @@ extension NodesAnswer {
         line.add("cursor", ifPresent: cursor)
         line.begin("nodes")
         line.add(nodes) { $0.write(fields, to: &$1) }
+        if let others {
+            line.begin("others")
+            line.add(others) { counts, line in line.add(counts) { $0.write(to: &$1) } }
+        }
         return line.end()
     }
 }

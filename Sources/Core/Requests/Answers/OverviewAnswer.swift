@@ -9,6 +9,8 @@ package struct OverviewRequest: Hashable, Sendable {
     /// Which nodes are listed. All nodes are counted.
     package var nodes: NodeSelection
     package var limit: Int
+    /// Whether the answer has a `FleetReview`, which takes longer.
+    package var needsReview = false
 
     package static let maxLimit = 200
 
@@ -72,11 +74,13 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     /// Numbers of selected nodes: all, and those that need attention.
     package var selected = 0, problems = 0
     package var nodes: [Row] = []
+    /// Nil unless it was requested.
+    package var review: FleetReview?
 
     package init(at: Timestamp) { self.at = at }
     private enum CodingKeys: String, CodingKey {
         case at, epoch, sequence, headline, incidents, summary, warnings, states, mistakes, selected, problems, nodes
-        case receivers
+        case receivers, review
         case budgetPerDay = "budget_per_day"
     }
 
@@ -158,14 +162,4 @@ package struct GroupsAnswer: Codable, Hashable, Sendable {
     /// Where the next page starts; nil after the last.
     package var cursor: Int?
     package init(groups: [Group], cursor: Int?) { (self.groups, self.cursor) = (groups, cursor) }
-}
-
-/// Which nodes a request `nodes` asks for, and which of their fields.
-package struct NodeFilter: Hashable, Sendable {
-    package var nodes = NodeSelection()
-    package var state: NodeStatus.State?
-    /// Nil: all.
-    package var fields: Set<String>?
-
-    package static let all = NodeFilter()
 }

@@ -20,6 +20,8 @@ package struct SelectionAnswer: Codable, Hashable, Sendable {
     package var expected: Int?
     /// For `forget`: how many of them were still sending heartbeats; nil if none.
     package var sending: Int?
+    /// For `forget` by state, whose client cannot know which nodes that were. In no particular order.
+    package var removed: [ForgetAnswer]?
     package init(nodes: Int, until: Timestamp? = nil) { (self.nodes, self.until) = (nodes, until) }
 }
 

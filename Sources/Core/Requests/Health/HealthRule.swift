@@ -63,7 +63,9 @@ package struct IncidentRule: Sendable {
     package let end: @Sendable (String?) -> String
 
     /// A detector of a later version may have further kinds. They count as the worst.
-    package static let unknown = IncidentRule(name: "", title: "The detector cannot judge", harm: .deafness, reach: .detector, wait: .usual) { _ in "" }
+    package static let unknown = IncidentRule(
+        name: "", title: "The detector cannot judge", harm: .deafness, reach: .detector, wait: .usual
+    ) { _ in "" }
 }
 
 extension HealthIssue.Kind {
@@ -71,33 +73,50 @@ extension HealthIssue.Kind {
     package var rule: HealthRule {
         switch self {
         case .overload:
-            incident("overload", "The detector is overloaded", .deafness, .detector, .beyondHold) { _ in "The detector has caught up" }
-                .listed(as: .overload)
+            incident("overload", "The detector is overloaded", .deafness, .detector, .beyondHold) { _ in
+                "The detector has caught up"
+            }
+            .listed(as: .overload)
         case .stalled:
-            incident("stalled", "The detector is stalled", .deafness, .detector, .usual) { _ in "The detector runs again" }
-                .listed(as: .overload)
+            incident("stalled", "The detector is stalled", .deafness, .detector, .usual) { _ in
+                "The detector runs again"
+            }
+            .listed(as: .overload)
         case .source:
-            incident("source", "No verdicts arrive", .deafness, .detector, .usual) { "Verdicts arrive from \($0 ?? "") again" }
+            incident("source", "No verdicts arrive", .deafness, .detector, .usual) {
+                "Verdicts arrive from \($0 ?? "") again"
+            }
         case .restartLoop:
-            incident("restarts", "The detector restarts again and again", .hiddenFailures, .detector, .none) { _ in "The detector keeps running again" }
+            incident("restarts", "The detector restarts again and again", .hiddenFailures, .detector, .none) { _ in
+                "The detector keeps running again"
+            }
         case .hold:
             incident("hold", "Many nodes fell silent at once", .hiddenFailures, .cluster, .beyondHold) { group in
                 "Suspicions in \(group.map { "group \($0)" } ?? "all groups") are no longer held"
             }.listed(as: .hold)
-        case .holdLoop: incident("hold-loop", "Many nodes are silent for most of the time", .someNodes, .cluster, .none) { _ in "The nodes are heard steadily again" }
+        case .holdLoop:
+            incident("hold-loop", "Many nodes are silent for most of the time", .someNodes, .cluster, .none) { _ in
+                "The nodes are heard steadily again"
+            }
         case .repeatedHolds:
-            warning("repeated-holds", "Many nodes fall silent again and again", .someNodes, .cluster, .none) { _ in "The nodes are heard steadily again" }
+            warning("repeated-holds", "Many nodes fall silent again and again", .someNodes, .cluster, .none) { _ in
+                "The nodes are heard steadily again"
+            }
         case .undecided:
             incident("undecided", "The detectors reach no verdict", .hiddenFailures, .cluster, .none) { _ in
                 "The detectors reach a verdict on each node again"
             }
 
         case .stateStore:
-            incident("state-store", "The detector cannot persist its state", .hiddenFailures, .detector, .none) { _ in "The detector persists its state again" }
-                .listed(as: .store)
+            incident("state-store", "The detector cannot persist its state", .hiddenFailures, .detector, .none) { _ in
+                "The detector persists its state again"
+            }
+            .listed(as: .store)
         case .lostState:
-            incident("lost-state", "The detector has lost stored state", .someNodes, .detector, .none) { _ in "The loss of stored state was dealt with" }
-                .listed(as: .store)
+            incident("lost-state", "The detector has lost stored state", .someNodes, .detector, .none) { _ in
+                "The loss of stored state was dealt with"
+            }
+            .listed(as: .store)
         case .movedJobs:
             warning("moved-jobs", "Jobs have moved to another shard", .someNodes, .detector, .none) { _ in
                 "The jobs that have moved are now left to their new shard"
@@ -115,7 +134,8 @@ extension HealthIssue.Kind {
 
         case .cluster: HealthRule(problem: .cluster)
         case .alone:
-            warning("etcd", "A detector takes no part in its cluster", .lostRedundancy, .detectorWithoutEtcd, .usual) { _ in
+            warning("etcd", "A detector takes no part in its cluster", .lostRedundancy, .detectorWithoutEtcd, .usual) {
+                _ in
                 "The detector takes part in its cluster again"
             }
         case .cutOff:
@@ -123,11 +143,14 @@ extension HealthIssue.Kind {
                 "The detector is no longer cut off"
             }
         case .missingMember:
-            warning("members", "A detector of the cluster is missing", .lostRedundancy, .cluster, .atLeast(.seconds(45))) { _ in
+            warning(
+                "members", "A detector of the cluster is missing", .lostRedundancy, .cluster, .atLeast(.seconds(45))
+            ) { _ in
                 "No detector of the cluster is missing any more"
             }
         case .impairedMember:
-            warning("impaired-members", "A detector of the cluster is impaired", .lostRedundancy, .cluster, .usual) { _ in
+            warning("impaired-members", "A detector of the cluster is impaired", .lostRedundancy, .cluster, .usual) {
+                _ in
                 "No detector of the cluster needs the others to cover for it any more"
             }
         case .missingEtcdMember:
@@ -135,7 +158,8 @@ extension HealthIssue.Kind {
                 "No member of etcd is reported as missing any more"
             }
         case .unclaimedLead:
-            warning("unclaimed-lead", "A job of the leader does not run", .someNodes, .cluster, .exactly(.seconds(30))) {
+            warning("unclaimed-lead", "A job of the leader does not run", .someNodes, .cluster, .exactly(.seconds(30)))
+            {
                 "The leader of group \($0 ?? "") has claimed its jobs, or no 'phi lead' waits for it any more"
             }
         case .gossip: HealthRule(problem: .gossip)
@@ -146,7 +170,9 @@ extension HealthIssue.Kind {
         case .roles: HealthRule(problem: .roles)
         case .expiringKey: HealthRule(problem: .expiringKey)
         case .lockout:
-            incident("access/lockout", "Known nodes are shut out", .someNodes, .detector, .usual) { _ in "No known node is shut out any more" }
+            incident("access/lockout", "Known nodes are shut out", .someNodes, .detector, .usual) { _ in
+                "No known node is shut out any more"
+            }
         case .refusal:
             incident("access/refused", "Nodes are refused", .someNodes, .cluster, .usual) {
                 "No node of group \($0 ?? "") is refused any more"
@@ -158,7 +184,10 @@ extension HealthIssue.Kind {
 
         case .reload: HealthRule(problem: .reload)
         case .receiver: HealthRule(problem: .receiver)
-        case .dns: warning("dns", "DNS resolves no name", .someNodes, .either, .usual) { _ in "No prober reports a failure of DNS any more" }
+        case .dns:
+            warning("dns", "DNS resolves no name", .someNodes, .either, .usual) { _ in
+                "No prober reports a failure of DNS any more"
+            }
 
         case .changedFile, .replaceableGroup, .malformedHeartbeats, .unnamedURLs: HealthRule(advice: .hint)
         case .goneReceivers, .refusedSuccessor, .oldAddress: HealthRule(advice: .doubt)
@@ -166,17 +195,21 @@ extension HealthIssue.Kind {
     }
 
     private func incident(
-        _ name: String, _ title: String, _ harm: IncidentRule.Harm, _ reach: IncidentRule.Reach, _ wait: IncidentRule.Wait,
+        _ name: String, _ title: String, _ harm: IncidentRule.Harm, _ reach: IncidentRule.Reach,
+        _ wait: IncidentRule.Wait,
         end: @escaping @Sendable (String?) -> String
     ) -> HealthRule {
         HealthRule(incident: IncidentRule(name: name, title: title, harm: harm, reach: reach, wait: wait, end: end))
     }
 
     private func warning(
-        _ name: String, _ title: String, _ harm: IncidentRule.Harm, _ reach: IncidentRule.Reach, _ wait: IncidentRule.Wait,
+        _ name: String, _ title: String, _ harm: IncidentRule.Harm, _ reach: IncidentRule.Reach,
+        _ wait: IncidentRule.Wait,
         end: @escaping @Sendable (String?) -> String
     ) -> HealthRule {
-        HealthRule(incident: IncidentRule(name: name, title: title, harm: harm, reach: reach, wait: wait, isWarning: true, end: end))
+        HealthRule(
+            incident: IncidentRule(
+                name: name, title: title, harm: harm, reach: reach, wait: wait, isWarning: true, end: end))
     }
 
     private func incident(of limit: ServiceLimit, _ wait: IncidentRule.Wait) -> HealthRule {

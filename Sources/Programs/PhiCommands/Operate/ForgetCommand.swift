@@ -2,6 +2,7 @@ import ArgumentParser
 import PhiAccrual
 import PhiClient
 import PhiCommandSupport
+import PhiEvents
 import PhiRequests
 
 struct ForgetCommand: ParsableCommand {
@@ -25,11 +26,9 @@ struct ForgetCommand: ParsableCommand {
 
     func run() throws {
         try service.refuseLongTimeout("to remove nodes by their age, use 'phi detect --retention'")
-        let targets = state.isEmpty ? try nodes.all.targets(at: service) : try nodesInState().map(NodeTarget.node)
-        try service.answer(targets, DetectorRequest.forget) { (answer: ForgetAnswer) in
-            if answer.sending == true { Self.warnOfReturn("\(answer.node) still sends") }
-            return "\(answer.node) was removed" + (answer.expected == true ? Self.advice(about: "it") : "")
-        } forSelection: { selection, answer in
+        guard state.isEmpty else { return try forgetByState() }
+        try service.answer(nodes.all.targets(at: service), DetectorRequest.forget, asText: Self.line) {
+            selection, answer in
             if let count = answer.sending {
                 Self.warnOfReturn(count == 1 ? "1 node still sends" : "\(count) nodes still send")
             }
@@ -38,26 +37,18 @@ struct ForgetCommand: ParsableCommand {
         }
     }
 
-    /// Those that are down include the nodes that the detector no longer watches.
-    private func nodesInState() throws -> [NodeIdentity] {
-        let selection = try nodes.selection
-        let states = state.map(\.rawValue)
-        let timeout = service.timeout ?? .seconds(3)
-        var client = try service.makeClient()
-        let watched = try client.nodes(within: timeout).filter {
-            states.contains($0.state ?? "") && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
+    /// It names each node, because the user has not.
+    private func forgetByState() throws {
+        let request = DetectorRequest.forgetInStates(try nodes.selection, Set(state))
+        let answer: SelectionAnswer = try service.send(request, defaultTimeout: RequestOptions.timeoutOfSelections)
+        for node in (answer.removed ?? []).sorted(by: { $0.node < $1.node }) {
+            if service.json { Console.print(try WireJSON.encode(node)) } else { Console.print(Self.line(node)) }
         }
-        var found = watched.compactMap { try? NodeIdentity(group: $0.group ?? "", name: $0.node ?? "") }
-        if state.contains(.suspected) {
-            let dropped = try client.incidents(of: selection, within: timeout).dropped ?? []
-            found += dropped.filter { $0.pausedUntil == nil }.compactMap {
-                try? NodeIdentity(group: $0.group, name: $0.node)
-            }
-        }
-        guard !found.isEmpty else {
-            throw service.failure("none of \(selection) is \(states.joined(separator: " or ")), so nothing was changed")
-        }
-        return Set(found).sorted { $0.description < $1.description }
+    }
+
+    private static func line(_ answer: ForgetAnswer) -> String {
+        if answer.sending == true { warnOfReturn("\(answer.node) still sends") }
+        return "\(answer.node) was removed" + (answer.expected == true ? advice(about: "it") : "")
     }
 
     private static func warnOfReturn(_ subject: String) {

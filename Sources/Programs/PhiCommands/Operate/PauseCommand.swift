@@ -121,9 +121,9 @@ struct PauseCommand: ParsableCommand {
     private func printList() throws {
         var client = try service.makeClient()
         let selection = try nodes.selection
-        let paused = try client.nodes(within: service.timeout ?? .seconds(3)).filter {
-            ($0.pause != nil || $0.alertPause != nil)
-                && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
+        let filter = NodeFilter(nodes: selection.isWithinLimit ? selection : NodeSelection(), having: [.pause])
+        let paused = try client.nodes(matching: filter, within: service.timeout ?? .seconds(3)).nodes.filter {
+            $0.has(.pause) && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
         }
         if service.json { return Console.print(try WireJSON.encode(paused)) }
         let (times, now) = (times.text(), Timestamp.now)

@@ -55,28 +55,6 @@ struct StatusCommand: AsyncParsableCommand {
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
-    struct Report: Encodable {
-        var service: StatusAnswer
-        var nodes: [NodesAnswer.Node]
-        /// The open ones.
-        var incidents: [Incident] = []
-        var degraded: [DegradedNode] = []
-        /// The nodes that are down, and no longer watched.
-        var dropped: [DroppedNode] = []
-        /// Without those of nodes that are not selected.
-        var problems: [Problem] = []
-        /// Whether one of `problems` affects the selected nodes.
-        var isAffected = false
-        /// About the filters of the configuration that match no node.
-        var warnings: [String] = []
-        /// Whether the user has selected nodes, and the detector knows none of them.
-        var lacksSelection = false
-        /// The verdict on the whole fleet, for a terminal.
-        var headline: String?
-
-        private enum CodingKeys: String, CodingKey { case degraded, dropped, incidents, nodes, service, warnings }
-    }
-
     func validate() throws {
         if let limit, limit < 0 { throw ValidationError("-n must be at least 0, found \(limit)") }
     }
@@ -89,19 +67,19 @@ struct StatusCommand: AsyncParsableCommand {
         var client = try ControlClient(anyOf: detectors.controls(with: keys))
         while watch {
             do {
-                try print(report(from: &client, in: state))
+                try print(report(from: &client, in: state, listsAll: listsAll || json))
             } catch let error as NoAnswer {
                 Console.note("\(error)")
             }
             try await Task.sleep(for: .seconds(2))
         }
-        let report = try report(from: &client, in: state)
+        let report = try report(from: &client, in: state, listsAll: listsAll || json)
         try print(report)
         if report.lacksSelection { throw try noMatch() }
         if needsAttention(report) { throw ExitCode(1) }
     }
 
-    private func print(_ report: Report) throws {
+    private func print(_ report: StatusReport) throws {
         if json { return Console.print(try WireJSON.encode(report)) }
         let lines = lines(report)
         if watch, Console.isTerminal { Console.clear() }
@@ -113,7 +91,7 @@ struct StatusCommand: AsyncParsableCommand {
             let reports = quorum.detectors.map { detector in
                 Result {
                     var client = try ControlClient(endpoint: detector.control)
-                    return try report(from: &client, in: [])
+                    return try report(from: &client, in: [], listsAll: true)
                 }
             }
             let table = OpinionTable(of: quorum, reports)
@@ -133,71 +111,21 @@ struct StatusCommand: AsyncParsableCommand {
         }
     }
 
-    private func report(from client: inout ControlClient, in state: [NodeStatus.State]) throws -> Report {
-        let (selection, states) = (try nodes.selection, Set(state.map(\.rawValue)))
-        var report = Report(service: try client.status(within: timeout), nodes: try client.nodes(within: timeout))
-        if report.service.openIncidents ?? 0 > 0 {
-            let answer = try client.incidents(of: selection, within: timeout)
-            report.incidents = answer.open
-            if state.isEmpty || state.contains(.suspected) { report.dropped = answer.dropped ?? [] }
-        }
-        let degraded = try degradedNodes(in: report, &client)
-        report.warnings =
-            report.service.warningsOfFilters(among: report.nodes, asked: selection) + (report.service.advice ?? [])
-        if Console.isTerminal, !json { addVerdict(to: &report, &client) }
-        report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
-        report.lacksSelection =
-            selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty
-        report.problems = Self.problems(in: report, of: selection)
-        report.isAffected = report.problems.contains {
-            selection.selectsAll || report.service.isAffected(report.nodes, by: $0)
-        }
-        if !states.isEmpty {
-            report.nodes.removeAll { node in !node.levels.values.contains { states.contains($0.state) } }
-        }
-        let selected = degraded.isEmpty ? [] : Set(report.nodes.map { [$0.group, $0.node] })
-        report.degraded = degraded.filter { selected.contains([$0.group, $0.node]) }
-        return report
+    private func report(from client: inout ControlClient, in states: [NodeStatus.State], listsAll: Bool) throws
+        -> StatusReport
+    {
+        try StatusReport(of: nodes.selection, in: states, listsAll: listsAll, from: &client, within: timeout)
     }
 
-    /// A detector that is too old or too busy for an overview gives no headline.
-    private func addVerdict(to report: inout Report, _ client: inout ControlClient) {
-        if let overview: OverviewAnswer = try? client.request(.overview(OverviewRequest(limit: 1)), within: timeout) {
-            report.headline =
-                TopHeadline(overview: overview, text: TerminalText(hasUnicode: Terminal.hasUnicode)).lines().first
-        }
-    }
-
-    /// A selection must not change what is usual in a group, so this needs all nodes.
-    private func degradedNodes(in report: Report, _ client: inout ControlClient) throws -> [DegradedNode] {
-        guard let level = report.service.levels.first?.name else { return [] }
-        let degraded = DegradedNode.all(among: report.nodes, at: level)
-        guard !degraded.isEmpty, report.service.overrides?.nodes ?? 0 > 0 else { return degraded }
-        let policies: PoliciesAnswer = try client.request(.policies(of: nil), within: max(timeout, .seconds(60)))
-        let exempt = policies.overrides.filter { $0.level == level }.compactMap(\.node)
-        return DegradedNode.all(among: report.nodes, at: level, except: Set(exempt))
-    }
+    /// Who asks for a node by its name or state wants to see it.
+    private var listsAll: Bool { all || !nodes.all.node.isEmpty || !state.isEmpty }
 
     private func noMatch() throws -> ExitCode {
         Console.error(try nodes.selection.noMatch)
         return ExitCode(1)
     }
 
-    /// The incidents come from the report, which has only those of the selection.
-    private static func problems(in report: Report, of selection: NodeSelection) -> [Problem] {
-        // An outage whose other nodes are still down says nothing about the selected ones.
-        let incidents = report.incidents.filter { selection == NodeSelection() || $0.kind != .domain }
-        let others = (report.service.problems ?? []).filter { problem in
-            guard let node = problem.node.flatMap({ try? NodeIdentity(writtenAs: $0) }) else {
-                return problem.kind != Problem.Kind.incident.rawValue
-            }
-            let labels = report.nodes.first { $0.group == node.group && $0.node == node.name }?.labels
-            return selection.contains(group: node.group, node: node.name, labels: labels ?? [:])
-        }
-        return others.listed(with: incidents) + others.filter { Problem.Kind(rawValue: $0.kind) == nil }
-    }
-
-    private func needsAttention(_ report: Report) -> Bool {
+    private func needsAttention(_ report: StatusReport) -> Bool {
         report.isAffected
             || report.dropped.contains { $0.pausedUntil == nil }
             || report.nodes.contains { node in
@@ -206,10 +134,9 @@ struct StatusCommand: AsyncParsableCommand {
             }
     }
 
-    private func lines(_ report: Report) -> [String] {
+    private func lines(_ report: StatusReport) -> [String] {
         var table = StatusTable(levels: report.service.levels.map(\.name), times: times.text(), limit: limit)
-        // Who asks for a node by its name or state wants to see it.
-        table.listsAll = all || !nodes.all.node.isEmpty || !state.isEmpty
+        table.listsAll = listsAll
         var lines = Self.lines(report.service)
         if Console.isTerminal { lines[0] = "detector: " + lines[0] }
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
@@ -229,11 +156,14 @@ struct StatusCommand: AsyncParsableCommand {
         if degraded.count < report.degraded.count {
             lines.append("… and \(counted(report.degraded.count - degraded.count, "more degraded node"))")
         }
-        if let headline = report.headline {
+        let text = TerminalText(hasUnicode: Terminal.hasUnicode)
+        if Console.isTerminal,
+            let headline = report.overview.flatMap({ TopHeadline(overview: $0, text: text).lines().first })
+        {
             let selectsAll = (try? nodes.selection.selectsAll) ?? true
             lines.insert(selectsAll ? headline : "whole fleet: \(headline)", at: 0)
         }
-        return lines + table.lines(report.nodes)
+        return lines + table.lines(report.nodes, besides: report.others)
     }
 
     private static func lines(_ pauses: [AlertPause], _ times: TimeText) -> [String] {

@@ -23,6 +23,8 @@ struct RequestOptions: ParsableArguments {
     @OptionGroup(title: "Security") var keys: KeyOptions
 
     private static let usualTimeout: Duration = .seconds(3)
+    /// For a change that may concern all nodes.
+    static let timeoutOfSelections: Duration = .seconds(30)
 
     /// No request takes longer, so a longer --timeout was meant as something else.
     private static let longestRequest: Duration = .seconds(600)
@@ -45,6 +47,16 @@ struct RequestOptions: ParsableArguments {
         _ request: DetectorRequest, defaultTimeout: Duration = usualTimeout,
         amendingJSON amend: ([UInt8]) throws -> [UInt8] = { $0 }, asText lines: (Answer) -> [String]
     ) throws {
+        if json {
+            let answer: JSONValue = try send(request, defaultTimeout: defaultTimeout)
+            Console.print(try amend(WireJSON.encode(answer)))
+        } else {
+            for line in lines(try send(request, defaultTimeout: defaultTimeout)) { Console.print(line) }
+        }
+    }
+
+    /// Sends a request, and warns if its effect is not saved.
+    func send<Answer: Codable & Sendable>(_ request: DetectorRequest, defaultTimeout: Duration) throws -> Answer {
         var client = try makeClient()
         let within = timeout ?? defaultTimeout
         do {
@@ -58,15 +70,9 @@ struct RequestOptions: ParsableArguments {
                     }
                 )
             }
-            if json {
-                let reply: Acknowledged<JSONValue> = try client.request(request, within: within)
-                Console.print(try amend(WireJSON.encode(reply.answer)))
-                reply.warnUnlessPersisted()
-            } else {
-                let reply: Acknowledged<Answer> = try client.request(request, within: within)
-                for line in lines(reply.answer) { Console.print(line) }
-                reply.warnUnlessPersisted()
-            }
+            let reply: Acknowledged<Answer> = try client.request(request, within: within)
+            reply.warnUnlessPersisted()
+            return reply.answer
         } catch let error as ControlError where [.noMatch, .unknownNode].contains(error.code) {
             throw failure(error.message)
         }

@@ -140,7 +140,7 @@ extension RequestOptions {
             switch target {
             case .node: try answer(try request(target)) { (answer: Answer) in [line(answer)] }
             case .all(let selection):
-                try answer(try request(target), defaultTimeout: .seconds(30)) { (answer: SelectionAnswer) in
+                try answer(try request(target), defaultTimeout: Self.timeoutOfSelections) { (answer: SelectionAnswer) in
                     [forSelection(selection, answer)]
                 }
             }

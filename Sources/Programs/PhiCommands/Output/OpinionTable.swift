@@ -15,7 +15,7 @@ struct OpinionTable {
     /// The most suspected first, with an opinion for each detector.
     private let rows: [(name: String, opinions: [NodesAnswer.Node?], suspicions: Int)]
 
-    init(of quorum: Quorum, _ reports: [Result<StatusCommand.Report, any Error>]) {
+    init(of quorum: Quorum, _ reports: [Result<StatusReport, any Error>]) {
         required = quorum.required
         detectors = zip(quorum.detectors, reports).map { detector, report in
             switch report {

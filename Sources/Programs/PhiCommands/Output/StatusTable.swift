@@ -13,7 +13,8 @@ struct StatusTable {
     /// Maximum number of nodes that are listed; nil for all.
     var limit: Int?
 
-    func lines(_ nodes: [NodesAnswer.Node]) -> [String] {
+    /// - Parameter others: By group and state, the numbers of further nodes, which need no attention.
+    func lines(_ nodes: [NodesAnswer.Node], besides others: [String: [String: Int]] = [:]) -> [String] {
         let listed = nodes.filter { listsAll || $0.urgency != .none }.map { (key: $0.sortKey, node: $0) }
             .sorted { ($0.node.urgency, $0.key) < ($1.node.urgency, $1.key) }.map(\.node)
         let shown = listed.prefix(limit ?? .max)
@@ -26,7 +27,7 @@ struct StatusTable {
         }
         lines += shown.compactMap { node in node.job.map { "\(node.title) is a job: \($0.escapingControls)" } }
         if shown.count < listed.count { lines.append("… and \(counted(listed.count - shown.count, "more node"))") }
-        return lines + totals(nodes)
+        return lines + totals(nodes, others)
     }
 
     private func row(_ node: NodesAnswer.Node) -> String {
@@ -65,40 +66,25 @@ struct StatusTable {
     }
 
     /// One line per group with the number of nodes in each state.
-    private func totals(_ nodes: [NodesAnswer.Node]) -> [String] {
-        let groups = Dictionary(grouping: nodes) { $0.group ?? "" }.map { name, nodes in
-            (name: name, nodes: nodes, urgency: nodes.map(\.urgency).min() ?? .none)
+    private func totals(_ nodes: [NodesAnswer.Node], _ others: [String: [String: Int]]) -> [String] {
+        var totals = others
+        var urgencies: [String: NodesAnswer.Node.Urgency] = [:]
+        for node in nodes {
+            let group = node.group ?? ""
+            totals[group, default: [:]][node.isLate ? "late" : node.state ?? "unknown", default: 0] += 1
+            urgencies[group] = min(node.urgency, urgencies[group] ?? .none)
         }
-        return groups.sorted { ($0.urgency, $0.name.sortKey) < ($1.urgency, $1.name.sortKey) }.map { group in
-            let counts = Dictionary(grouping: group.nodes) { $0.isLate ? "late" : $0.state ?? "unknown" }.mapValues(
-                \.count)
+        let groups = totals.map { (name: $0, counts: $1, key: (urgencies[$0, default: .none], $0.sortKey)) }
+        return groups.sorted { $0.key < $1.key }.map { group in
             let order = ["suspected", "held", "late", "paused", "new", "learning", "trusted", "left", "unknown"]
-            let states = order.compactMap { state in counts[state].map { "\($0) \(state)" } }
+            let states = order.compactMap { state in group.counts[state].map { "\($0) \(state)" } }
             let name = group.name.isEmpty ? "without a name" : "group \(group.name.escapingControls)"
-            return "\(name): \(counted(group.nodes.count, "node")), \(states.joined(separator: ", "))"
+            return "\(name): \(counted(group.counts.values.reduce(0, +), "node")), \(states.joined(separator: ", "))"
         }
     }
 }
 
 extension NodesAnswer.Node {
-    /// How much attention a node needs; the most urgent first.
-    fileprivate enum Urgency: Int, Comparable {
-        case suspected, held, late, paused, new, none
-        static func < (a: Urgency, b: Urgency) -> Bool { a.rawValue < b.rawValue }
-    }
-    fileprivate var isLate: Bool { late == true && (state == "trusted" || state == "learning") }
-    private var isJobWithoutTimeout: Bool { job != nil && levels.values.allSatisfy { $0.thresholdSeconds == nil } }
-    fileprivate var urgency: Urgency {
-        switch state.flatMap(NodeStatus.State.init(rawValue:)) {
-        case .suspected: .suspected
-        case .held: .held
-        case .paused: .paused
-        case .new: .new
-        case .left: isAwaited ? .new : .none
-        case .trusted where isJobWithoutTimeout, .learning where isJobWithoutTimeout: .new
-        case .trusted, .learning, nil: isLate ? .late : .none
-        }
-    }
     /// For people: `edge/edge-1`, or the key of a node whose name is unknown.
     var title: String { (node.map { "\(group ?? "-")/\($0)" } ?? "key \(key)").escapingControls }
     var sortKey: String { "\((group ?? "").sortKey)/\((node ?? key).sortKey)" }

@@ -439,7 +439,16 @@ paths:
       operationId: forget
       summary: Stop watching nodes that will not come back
       security: [{token: [forget]}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Target"}, example: {node: edge/edge-2}}}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              allOf: [{$ref: "#/components/schemas/Target"}]
+              type: object
+              properties:
+                state: {type: string, description: "Only nodes in this state, or in one of several with commas"}
+            example: {node: edge/edge-2}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
@@ -657,6 +666,10 @@ components:
               until: {$ref: "#/components/schemas/Time"}
               was_paused: {type: boolean}
               expected: {type: [boolean, integer], description: "After forget: true if the configuration expects the node, or the number of such nodes"}
+              removed:
+                type: array
+                description: After forget with a state, each node that was removed
+                items: {type: object, required: [node], properties: {node: {type: string}, expected: {type: boolean}, sending: {type: boolean}}}
               sending: {type: [boolean, integer], description: "After forget: true if the node was still sending heartbeats, or the number of such nodes"}
               persisted: {$ref: "#/components/schemas/Persisted"}
   schemas:

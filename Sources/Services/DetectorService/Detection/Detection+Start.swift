@@ -57,14 +57,16 @@ extension Detection {
         self.init(
             fleet, intake, DetectionChores(movedJobs: restored.resharding.warn(surroundings.logger), at: now),
             learnedState: recovered.store.map { _ in LearnedStateWriter(schedule, clocks) },
-            modelName: configuration.model.description, hasAgent: start.agent != nil, mail: mail, surroundings)
+            requests: RequestHandler(configuration, surroundings), hasAgent: start.agent != nil, mail: mail,
+            surroundings)
     }
 
     private static func detector(
         _ configuration: ServiceConfiguration, _ recovered: RecoveredState, seed: UInt64, _ surroundings: Surroundings
     ) throws -> Detector {
         var own = Detector.Configuration(
-            levels: configuration.levels, model: configuration.model, capacity: configuration.limits.nodes, seed: seed)
+            levels: configuration.levels, model: configuration.model, capacity: configuration.limits.maxNodes,
+            seed: seed)
         own.policies = recovered.policies(
             over: configuration.policies, for: configuration.model, logger: surroundings.logger)
         own.rules = configuration.rules

@@ -49,7 +49,8 @@ struct Detection: ~Copyable {
     /// - Parameter mail: What its start has to tell.
     init(
         _ fleet: consuming WatchedFleet, _ intake: consuming HeartbeatIntake, _ chores: DetectionChores,
-        learnedState: LearnedStateWriter?, modelName: String, hasAgent: Bool, mail: Mail, _ surroundings: Surroundings
+        learnedState: LearnedStateWriter?, requests: RequestHandler, hasAgent: Bool, mail: Mail,
+        _ surroundings: Surroundings
     ) {
         let now = surroundings.now
         self.fleet = fleet
@@ -60,7 +61,7 @@ struct Detection: ~Copyable {
         self.hasAgent = hasAgent
         effects = Effects(mail: mail)
         calls = CallIntake(logger: surroundings.logger)
-        requests = RequestHandler(modelName: modelName, surroundings)
+        self.requests = requests
         log = LoopLog(surroundings.logger)
         turn = DetectorTurn(at: now)
         awake = now
@@ -71,7 +72,7 @@ struct Detection: ~Copyable {
     /// Call it once, before the feed starts. Incidents must have the pauses of alerts before their first snapshot, or a restart would
     /// end those for a moment.
     mutating func start() -> Effects {
-        chores.passOnAlertPauses(of: fleet.pauses, at: surroundings.now, into: &effects.mail)
+        passOnAlertPauses(at: surroundings.now)
         chores.passOnAwaitedNodes(of: fleet.recorded.detector, at: awake, into: &effects.mail)
         return dequeueEffects()
     }
@@ -344,11 +345,15 @@ struct Detection: ~Copyable {
         for (node, change) in fleet.dequeueUnpublishedChanges(at: surroundings.now) where learnedState != nil {
             effects.mail.feed.append(.numbered(.unpublished(node, change)))
         }
-        chores.passOnAlertPauses(of: fleet.pauses, at: awake, into: &effects.mail)
+        passOnAlertPauses(at: awake)
         let changes = fleet.pauses.dequeueChanges()
         if !changes.isEmpty { effects.mail.feed.append(.numbered(.changed(changes))) }
         for report in fleet.dequeueReports() { effects.mail.cluster.append(report) }
         if let reply { effects.mail.feed.append(reply) }
+    }
+
+    private mutating func passOnAlertPauses(at now: Instant) {
+        if let changes = fleet.pauses.dequeueAlertChanges(at: now) { effects.mail.alerting.append(.tracker(changes)) }
     }
 
     private mutating func follow(_ transition: Transition) {

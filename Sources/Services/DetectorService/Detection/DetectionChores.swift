@@ -10,7 +10,6 @@ struct DetectionChores {
     /// The same as in `UnwatchedNodes.Report`.
     private(set) var isFullSinceStart = true
     private let endOfMovedJobs: Instant
-    private var alertRevision = 0
     private var next = Instant(nanoseconds: .min)
     private var nextReview = Instant(nanoseconds: .min)
     /// The offset of the wall clock at which no run was unknown. Only a start, a step of that clock, or the outage of a carrier makes one so.
@@ -29,12 +28,6 @@ struct DetectionChores {
     init(movedJobs: String?, at now: Instant) {
         endOfMovedJobs = now + Self.timeOfMovedJobs
         issues.add(.movedJobs, movedJobs)
-    }
-
-    mutating func passOnAlertPauses(of plan: borrowing PausePlan, at now: Instant, into mail: inout Mail) {
-        guard plan.alertRevision != alertRevision else { return }
-        alertRevision = plan.alertRevision
-        mail.alerting.append(.tracker(.alertPauses(plan.alertPauses(at: now))))
     }
 
     /// Tells incidents whether this run has yet to judge some node of the last run.

@@ -50,6 +50,20 @@ struct PauseEntry: Sendable {
     }
 }
 
+extension PauseEntry {
+    func alertPause(except resumed: Set<NodeIdentity>, _ wallOffset: Int64, at now: Instant) -> AlertPause {
+        AlertPause(
+            of: target, except: resumed,
+            until: Timestamp(unixNanoseconds: until.nanoseconds.addingSaturated(wallOffset)),
+            secondsLeft: max(.zero, until - now).nanoseconds.seconds, reason: reason)
+    }
+}
+
+extension [PauseEntry] {
+    /// An order that is the same in each run.
+    var byID: [PauseEntry] { sorted { $0.id < $1.id } }
+}
+
 /// An entry is stored as the request `pause` or `pause-alerts`, or as `resume` with the id of the entry that it has ended.
 extension PauseEntry {
     /// Nil if the stored request cannot be read.

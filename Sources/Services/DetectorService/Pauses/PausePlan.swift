@@ -2,6 +2,7 @@ import DequeModule
 import PhiAccrual
 import PhiConfiguration
 import PhiEvents
+import PhiIncidents
 import PhiRequests
 import PhiStateStore
 
@@ -14,7 +15,7 @@ import PhiStateStore
 /// A request for the same target as an earlier one corrects that one, and may shorten it. To resume a node ends all pauses that it has
 /// at that time. Those of selections go on for the other nodes, so the plan also keeps an entry that exempts the node from them.
 ///
-/// Pauses of alerts form a second union. The detector never learns of them. Incidents get them as one list, `alertPauses(at:)`.
+/// Pauses of alerts form a second union. The detector never learns of them. Incidents get them by `dequeueAlertChanges(at:)`.
 struct PausePlan {
     /// Each new node is compared with at most so many selections, besides those of windows.
     static let maxSelections = 100
@@ -23,7 +24,8 @@ struct PausePlan {
     /// Entries that are over have no effect, so they are removed a few at a time. This many nodes take about a millisecond.
     private static let nodesPerCleaning = 1000
 
-    private var ofSelections: [PauseEntry] = []
+    private var ofSelections = SelectionTable<[PauseEntry]>()
+    private var idsOfSelections: Set<Int64> = []
     private var ofNodes: [NodeKey: [PauseEntry]] = [:]
     /// For a restored node, the selection that covered it by a label that the state store did not have.
     private var presumed: [NodeKey: NodeTarget] = [:]
@@ -32,8 +34,8 @@ struct PausePlan {
     private var lastID: Int64 = 0
     /// Rises with each change of the entries.
     private(set) var revision = 0
-    /// Rises with each change that may concern `alertPauses(at:)`.
-    private(set) var alertRevision = 0
+    /// The nodes whose own pauses of alerts have changed since incidents have got them. It is nil if those of selections may have too.
+    private var changedAlerts: Set<NodeIdentity>? = []
     private var alertPauseCount = 0
     /// The keys of `ofNodes`, in the order in which they are cleaned.
     private var cleaningOrder: Deque<NodeKey> = []
@@ -53,6 +55,8 @@ struct PausePlan {
 
     var isEmpty: Bool { ofSelections.isEmpty && ofNodes.isEmpty }
 
+    private var allEntries: [PauseEntry] { (Array(ofSelections.values.joined()) + ofNodes.values.joined()).byID }
+
     // MARK: The pause of a node
 
     /// The union of all that covers a node, with the reason of the request that ends last; nil if the node must not be paused.
@@ -68,6 +72,11 @@ struct PausePlan {
         return Self.union(of: entries(covering: node, labels: labels, at: now).filter(\.isAlertsOnly))
     }
 
+    /// Whether the node has a pause of either kind.
+    func covers(_ node: NodeIdentity, labels: [String: String], at now: Instant) -> Bool {
+        !entries(covering: node, labels: labels, at: now).isEmpty
+    }
+
     /// Nil unless the node has paused itself.
     func endOfOwnPause(of key: NodeKey, at now: Instant) -> Instant? {
         ofNodes[key]?.lazy.filter { $0.isOwn && $0.until > now }.map(\.until).max()
@@ -76,18 +85,25 @@ struct PausePlan {
     /// A pause that is over stays in the list until `removeEnded`. By then a window that follows it has begun, so there is no gap.
     func alertPauses(at now: Instant) -> [AlertPause] {
         guard alertPauseCount > 0 else { return [] }
-        let all = ofSelections + ofNodes.values.joined()
+        let all = allEntries
         var resumed: [Int64: Set<NodeIdentity>] = [:]
         for entry in all {
             guard case .exemption(let id) = entry.kind, case .node(let node) = entry.target else { continue }
             resumed[id, default: []].insert(node)
         }
-        return all.filter(\.isAlertsOnly).sorted { $0.id < $1.id }.map { entry in
-            AlertPause(
-                of: entry.target, except: resumed[entry.id] ?? [],
-                until: Timestamp(unixNanoseconds: entry.until.nanoseconds.addingSaturated(wallOffset)),
-                secondsLeft: max(.zero, entry.until - now).nanoseconds.seconds, reason: entry.reason)
+        return all.filter(\.isAlertsOnly).map { $0.alertPause(except: resumed[$0.id] ?? [], wallOffset, at: now) }
+    }
+
+    /// What incidents must learn about the pauses of alerts; nil if nothing has changed.
+    mutating func dequeueAlertChanges(at now: Instant) -> IncidentTracker.Input? {
+        guard changedAlerts?.isEmpty != true else { return nil }
+        guard let nodes = exchange(&changedAlerts, with: []) else { return .alertPauses(alertPauses(at: now)) }
+        var pauses: [NodeIdentity: [AlertPause]] = [:]
+        for node in nodes {
+            let entries = self[.node(node)].filter(\.isAlertsOnly)
+            pauses[node] = entries.map { $0.alertPause(except: [], wallOffset, at: now) }
         }
+        return .alertPausesOfNodes(pauses)
     }
 
     private static func union(of covering: [PauseEntry]) -> Pause? {
@@ -99,7 +115,9 @@ struct PausePlan {
     private func entries(covering node: NodeIdentity, labels: [String: String], at now: Instant) -> [PauseEntry] {
         let key = NodeKey(of: node)
         let own = ofNodes[key] ?? []
-        let selecting = ofSelections.filter { $0.target.contains(node, labels: labels) || presumed[key] == $0.target }
+        var targets = ofSelections.selections(containing: node, labels: labels).map(NodeTarget.all)
+        if let presumed = presumed[key], !targets.contains(presumed) { targets.append(presumed) }
+        let selecting = targets.flatMap { self[$0] }.byID
         return (own + selecting).filter { entry in
             entry.isPause && entry.until > now && !own.contains { $0.kind == .exemption(from: entry.id) }
         }
@@ -123,8 +141,10 @@ struct PausePlan {
             entry.kind == .request && entry.target == request.target && entry.isAlertsOnly == request.isAlertsOnly
                 && entry.isOwn == request.isOwn
         }
-        let others = ofSelections.count { $0.kind == .request && $0.until > now && !isCorrected($0) }
-        if case .all = request.target, others >= Self.maxSelections {
+        func isOther(_ entry: PauseEntry) -> Bool { entry.kind == .request && entry.until > now && !isCorrected(entry) }
+        if case .all = request.target, case let others = ofSelections.values.joined().count(where: isOther),
+            others >= Self.maxSelections
+        {
             throw ControlError(
                 .refused,
                 "\(others) pauses of groups, patterns, and labels are the maximum: end one with 'phi resume'")
@@ -150,8 +170,10 @@ struct PausePlan {
         let isEnded: (PauseEntry) -> Bool = { !wasHeard || $0.endsWhenHeard }
         remove(of: .node(node)) { $0.isPause && isEnded($0) }
         // Exemptions outlive a request that was corrected or ended, and must not pile up.
-        let needed = ofSelections.map { PauseEntry.Kind.exemption(from: $0.id) }
-        remove(of: .node(node)) { !$0.isPause && !needed.contains($0.kind) }
+        remove(of: .node(node)) { [idsOfSelections] entry in
+            guard case .exemption(let id) = entry.kind else { return false }
+            return !idsOfSelections.contains(id)
+        }
         for entry in entries(covering: node, labels: labels, at: now) where isEnded(entry) {
             exempt(.node(node), from: entry, at: now)
         }
@@ -177,7 +199,10 @@ struct PausePlan {
     mutating func adopt(_ stored: StoredPause, labels: [String: String], at now: Instant) {
         let until = instant(ofWallTime: stored.until)
         guard until > (pause(of: stored.node, labels: labels, at: now)?.until ?? now) + Self.tolerance else { return }
-        if let origin = ofSelections.first(where: { $0.isAbsence && $0.needsLabels && Self.isSame($0.until, until) }) {
+        let origins = ofSelections.values.joined().filter {
+            $0.isAbsence && $0.needsLabels && Self.isSame($0.until, until)
+        }
+        if let origin = origins.byID.first {
             presumed[stored.key] = origin.target
             return
         }
@@ -206,19 +231,18 @@ struct PausePlan {
 
     /// Adds the windows that have begun, and returns their selections. Call `completeWindows` when their nodes are paused.
     mutating func beginWindows(at now: Instant) -> [NodeSelection] {
-        maintenance.begun(at: now.nanoseconds.addingSaturated(wallOffset)).compactMap { window, end in
+        let begun = maintenance.begun(at: now.nanoseconds.addingSaturated(wallOffset))
+        let latestEnds = Set(maintenance.ends.map { instant(ofWallTime: $0) })
+        return begun.compactMap { window, end in
             let until = instant(ofWallTime: end)
             let target = NodeTarget.all(window.nodes)
             func isOfOtherKind(_ entry: PauseEntry) -> Bool {
                 entry.isPause && entry.isAlertsOnly != window.isAlertsOnly
             }
             // After a restart or a reload, a window may be known already, or have been ended by an operator.
-            let isKnown = ofSelections.contains { entry in
-                entry.target == target && entry.isOfWindow(endingAt: until) && !isOfOtherKind(entry)
-            }
+            let isKnown = self[target].contains { $0.isOfWindow(endingAt: until) && !isOfOtherKind($0) }
             guard !isKnown else { return nil }
             // A window may begin again before it has ended. Its earlier entries must not pile up.
-            let latestEnds = maintenance.ends.map { instant(ofWallTime: $0) }
             remove(of: target) { entry in
                 let isEarlier = entry.kind != .request && entry.until < until
                 return isEarlier && !isOfOtherKind(entry) && !latestEnds.contains(where: entry.isOfWindow)
@@ -232,14 +256,14 @@ struct PausePlan {
     }
 
     /// A window is stored only now, so that it begins again if the detector stops halfway.
-    mutating func completeWindows(of selection: NodeSelection) {
-        for entry in ofSelections where entry.kind == .window && entry.target == .all(selection) { store(entry) }
+    mutating func completeWindows(of selections: some Sequence<NodeSelection>) {
+        for entry in selections.flatMap({ self[.all($0)] }).byID where entry.kind == .window { store(entry) }
     }
 
     // MARK: A cluster
 
     var sharedRecords: [SharedRecord] {
-        (ofSelections + ofNodes.values.joined()).compactMap { $0.shared(wallOffset: wallOffset) }
+        allEntries.compactMap { $0.shared(wallOffset: wallOffset) }
     }
 
     mutating func dequeueSharedChanges() -> [SharedChange] {
@@ -259,9 +283,7 @@ struct PausePlan {
                     StoredSelectionPause(id: id, until: until, request: request), wallOffset: wallOffset)
             else { continue }
             ended.remove(id)
-            let namesakes =
-                if case .node(let node) = entry.target { ofNodes[NodeKey(of: node)] ?? [] } else { ofSelections }
-            if let known = namesakes.first(where: { $0.id == id }) {
+            if let known = self[entry.target].first(where: { $0.id == id }) {
                 // Its end is wrong if it was restored while the clock was.
                 guard max(known.until, entry.until) - min(known.until, entry.until) > .seconds(1) else { continue }
                 remove(of: known.target) { $0.id == id }
@@ -271,7 +293,7 @@ struct PausePlan {
             }
             add(entry)
         }
-        for entry in ended.isEmpty ? [] : ofSelections + ofNodes.values.joined() where ended.contains(entry.id) {
+        for entry in ended.isEmpty ? [] : allEntries where ended.contains(entry.id) {
             remove(of: entry.target) { $0.id == entry.id }
         }
         return changes.count > count
@@ -283,7 +305,9 @@ struct PausePlan {
     mutating func dequeueChanges() -> [StoreChange] { changes.isEmpty ? [] : exchange(&changes, with: []) }
 
     mutating func removeEnded(at now: Instant) {
-        for entry in ofSelections where entry.until <= now { remove(of: entry.target) { $0.id == entry.id } }
+        for entry in ofSelections.values.joined().filter({ $0.until <= now }).byID {
+            remove(of: entry.target) { $0.id == entry.id }
+        }
         for _ in 0..<min(cleaningOrder.count, Self.nodesPerCleaning) {
             let key = cleaningOrder.removeFirst()
             if let ended = ofNodes[key]?.first(where: { $0.until <= now }) {
@@ -313,16 +337,37 @@ struct PausePlan {
     private mutating func insert(_ entry: PauseEntry) {
         revision += 1
         if entry.isAlertsOnly { alertPauseCount += 1 }
-        if alertPauseCount > 0 { alertRevision += 1 }
-        guard case .node(let node) = entry.target else { return ofSelections.append(entry) }
-        let key = NodeKey(of: node)
-        if ofNodes[key] == nil { cleaningOrder.append(key) }
-        ofNodes[key, default: []].append(entry)
+        noteChange(of: entry)
+        switch entry.target {
+        case .all(let selection):
+            ofSelections[selection] = self[entry.target] + [entry]
+            idsOfSelections.insert(entry.id)
+        case .node(let node):
+            let key = NodeKey(of: node)
+            if ofNodes[key] == nil { cleaningOrder.append(key) }
+            ofNodes[key, default: []].append(entry)
+        }
+    }
+
+    /// The entries with exactly this target.
+    private subscript(target: NodeTarget) -> [PauseEntry] {
+        switch target {
+        case .all(let selection): ofSelections[selection] ?? []
+        case .node(let node): ofNodes[NodeKey(of: node)] ?? []
+        }
+    }
+
+    private mutating func noteChange(of entry: PauseEntry) {
+        if case .node(let node) = entry.target, entry.isAlertsOnly {
+            changedAlerts?.insert(node)
+        } else if entry.isAlertsOnly || !entry.isPause && alertPauseCount > 0 {
+            changedAlerts = nil
+        }
     }
 
     /// Damage may have cost the state store some entries.
     mutating func storeAll() {
-        for entry in ofSelections + ofNodes.values.joined() { store(entry) }
+        for entry in allEntries { store(entry) }
     }
 
     private mutating func store(_ entry: PauseEntry) {
@@ -338,13 +383,16 @@ struct PausePlan {
             return false
         }
         switch target {
-        case .all: ofSelections = ofSelections.filter(keep)
+        case .all(let selection):
+            let kept = self[target].filter(keep)
+            ofSelections[selection] = kept.isEmpty ? nil : kept
+            idsOfSelections.subtract(removed.map(\.id))
         case .node(let node):
             let key = NodeKey(of: node)
             ofNodes[key] = ofNodes[key]?.filter(keep)
         }
         revision += removed.count
-        if alertPauseCount > 0 { alertRevision += removed.count }
+        for entry in removed { noteChange(of: entry) }
         alertPauseCount -= removed.count(where: \.isAlertsOnly)
         changes += removed.map { .selectionPauseEnd($0.id) }
         sharedChanges += removed.map { .remove(.pause($0.id)) }

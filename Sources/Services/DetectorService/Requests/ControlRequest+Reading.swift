@@ -53,9 +53,10 @@ extension ControlFrame {
         case "since", "epoch": "\"\(key)\" must be a whole number of at least 0"
         case "id", "cursor", "limit", "buckets", "outages": "\"\(key)\" must be a whole number"
         case "seconds": "\"\(key)\" must be a number"
-        case "unset", "on", "own", "until_heard": "\"\(key)\" must be true or false"
+        case "unset", "on", "own", "until_heard", "review": "\"\(key)\" must be true or false"
         case "from", "to": "\"\(key)\" must be a time in UTC from 1678 to 2261, such as \"2026-01-31T23:59:59Z\""
         case "labels": "\"labels\" must be an array of texts, such as [\"zone=eu-1\"]"
+        case "having": "\"having\" must be an array of texts, such as [\"attention\"]"
         case "fields": "\"fields\" must be an array of texts, such as [\"phi\"]"
         default: "\"\(key)\" must be text"
         }

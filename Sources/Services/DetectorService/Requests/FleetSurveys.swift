@@ -4,8 +4,9 @@ import PhiRequests
 
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {
+    /// - Parameter cursor: The first of the `LongRequests.slotsPerPage` slots that the page covers.
     /// - Returns: The slot at which the survey ends early; nil if it needs more nodes.
-    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
+    mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     /// - Parameter cursor: What `add` returned last.
     func answer(
         endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects)
@@ -15,9 +16,11 @@ protocol FleetSurvey: Sendable {
 struct OverviewSurvey: FleetSurvey {
     private typealias Candidate = (score: Double, glance: NodeGlance)
     private let request: OverviewRequest
-    private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
+    private let deliver: @Sendable (OverviewAnswer, FleetCells?, ReviewSurvey?) -> BackgroundJob?
     /// The nodes that incidents call down.
     var downNodes: Set<NodeKey> = []
+    /// Nil unless the request needs a review.
+    var review: ReviewSurvey?
     private var cells: FleetCells?
     private var states = StateCounts()
     private var conditions = [Int](repeating: 0, count: NodeCondition.allCases.count)
@@ -35,19 +38,22 @@ struct OverviewSurvey: FleetSurvey {
     ///   - deliver: Runs on the feed's thread, and returns what would take too long there.
     init(
         _ request: OverviewRequest, cells: FleetCells? = nil,
-        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
+        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?, ReviewSurvey?) -> BackgroundJob?
     ) {
         (self.request, self.cells, self.deliver) = (request, cells?.next, deliver)
     }
 
-    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
+    {
         let (last, selectsAll) = (first.count < request.limit ? nil : first.last, request.nodes == NodeSelection())
         var found: [Candidate] = []
         for glance in page {
             let condition = glance.condition(downNodes: downNodes)
             count(glance, condition)
             cells?.add(glance, condition) { fleet.presentLabels(of: glance.identity) }
-            guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
+            let isSelected = selectsAll || fleet.isSelected(glance.identity, by: request.nodes)
+            review?.add(glance, isSelected: isSelected, in: fleet)
+            guard isSelected else { continue }
             selected += 1
             let urgency = Self.urgency(of: glance, condition)
             if urgency > 0 { problems += 1 }
@@ -136,33 +142,8 @@ struct OverviewSurvey: FleetSurvey {
                     if condition == .down { row.isDown = true }
                     overview.nodes.append(row)
                 }
-                return deliver(overview, cells)
+                return deliver(overview, cells, review)
             })
-    }
-}
-
-/// Finds one page of the nodes that match a filter.
-struct NodeSearch: FleetSurvey {
-    let filter: NodeFilter
-    let limit: Int
-    let sink: ReplySink
-    var found: [NodesAnswer.Node] = []
-
-    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
-        for glance in page where (filter.state ?? glance.state) == glance.state {
-            guard fleet.isSelected(glance.identity, by: filter.nodes),
-                let node = fleet.describe(glance.identity, key: glance.key, at: now)
-            else { continue }
-            guard found.count < limit else { return glance.slot }
-            found.append(node)
-        }
-        return nil
-    }
-
-    func answer(
-        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
-    ) {
-        effects.mail.feed.append(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
     }
 }
 
@@ -173,7 +154,8 @@ struct GroupSurvey: FleetSurvey {
     /// By bytes: names that only look alike are different groups.
     var groups: [[UInt8]: StateCounts] = [:]
 
-    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
+    {
         for glance in page { groups[Array(glance.identity.group.utf8), default: StateCounts()].add(glance.state) }
         return nil
     }

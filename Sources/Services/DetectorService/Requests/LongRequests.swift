@@ -5,6 +5,7 @@ import PhiNotifications
 
 /// Requests that concern many nodes, and so take many turns of the detector loop.
 struct LongRequests {
+    static let slotsPerPage = 64
     private static let maxSurveys = 32
 
     var down = DownNodes()
@@ -84,8 +85,8 @@ struct LongRequests {
         var (cursor, now) = (first, clocks.now)
         let limit = now + .microseconds(150)
         while now < limit {
-            let (page, next) = fleet.glances(from: cursor, limit: 64, at: now)
-            let end = survey.add(page, in: fleet, at: now)
+            let (page, next) = fleet.glances(from: cursor, limit: Self.slotsPerPage, at: now)
+            let end = survey.add(page, from: cursor, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, at: now, &effects) }
             (cursor, now) = (next, clocks.now)
         }

@@ -58,6 +58,8 @@ extension DetectorRequest {
             )
         case .resume(let target): ("resume \(target)", target.scope)
         case .forget(let target): ("forget \(target)", target.scope)
+        case .forgetInStates(let selection, let states):
+            ("forget \(selection), if \(states.map(\.rawValue).sorted().joined(separator: " or "))", .everyone)
         case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)
         case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: nil
         }

@@ -23,14 +23,16 @@ struct RequestHandler {
     private let surroundings: Surroundings
     /// The detector, in the notation of `DetectorSpec`.
     private let modelName: String
+    private var filters: ConfiguredFilters
     /// Drained from the mailbox, and not answered yet.
     private var pendingRequests: Deque<Detection.Input.Request> = []
     private var answersFrom: Instant
     private var longRequests: LongRequests
     private var pendingCensus: PendingCensus?
 
-    init(modelName: String, _ surroundings: Surroundings) {
-        self.modelName = modelName
+    init(_ configuration: ServiceConfiguration, _ surroundings: Surroundings) {
+        modelName = configuration.model.description
+        filters = ConfiguredFilters(configuration)
         self.surroundings = surroundings
         longRequests = LongRequests(surroundings.clocks)
         answersFrom = surroundings.now
@@ -71,6 +73,7 @@ struct RequestHandler {
         switch request {
         case .reload(let reload):
             apply(reload, to: &fleet, at: now, &effects)
+            filters = ConfiguredFilters(reload.configuration)
             effects.recording.waits = reload.configuration.incidents.waits
         case .overview(var survey):
             survey.downNodes = down.keys
@@ -113,8 +116,15 @@ struct RequestHandler {
         case .groups(let offset, let limit):
             try longRequests.begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
         case .overview(let request):
-            var survey = OverviewSurvey(request) { overview, _ in .answer([sink]) { try WireJSON.encode(overview) } }
+            var survey = OverviewSurvey(request) { overview, _, survey in
+                .answer([sink]) {
+                    var overview = overview
+                    overview.review = survey?.review
+                    return try WireJSON.encode(overview)
+                }
+            }
             survey.downNodes = down.keys
+            if request.needsReview { survey.review = ReviewSurvey(of: request.nodes, filters, fleet.detector.policies) }
             try longRequests.begin(survey)
         case .node(let identity):
             guard let node = fleet.describe(identity, key: NodeKey(of: identity), at: now) else {
@@ -136,6 +146,10 @@ struct RequestHandler {
                 selection.contains(group: $0?.group, node: $0?.name, labels: [:])
             }
             longRequests.append(BulkChange(action: .forget, selection: selection, sink: sink))
+        case .forgetInStates(let selection, let states):
+            var change = BulkChange(action: .forget, selection: selection, sink: sink)
+            change.states = states
+            longRequests.append(change)
         case .resume(.node(let identity)):
             _ = try fleet.status(of: identity, at: now)
             let wasPaused = fleet.resume(identity, at: now)
@@ -161,9 +175,9 @@ struct RequestHandler {
 
     /// Pauses the nodes of the maintenance windows that begin.
     mutating func beginMaintenance(in fleet: inout WatchedFleet, at now: Instant) {
-        for selection in fleet.pauses.beginWindows(at: now) {
-            longRequests.append(BulkChange(action: .window, selection: selection, sink: nil))
-        }
+        let windows = SelectionTable(fleet.pauses.beginWindows(at: now))
+        guard !windows.isEmpty else { return }
+        longRequests.append(BulkChange(action: .windows(windows), selection: NodeSelection(), sink: nil))
     }
 
     /// Does one step. Returns the reply if it was the last one.

@@ -18,7 +18,8 @@ struct TuningSurvey: FleetSurvey {
     /// The replays that judge the suggestions of one answer read so many inputs at most. That takes a fraction of a second.
     private static let replayedBytes = 4 << 20
 
-    mutating func add(_ page: [NodeGlance], in fleet: borrowing WatchedFleet, at now: Instant) -> Int? {
+    mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
+    {
         var nodes: [TunedNode] = []
         for glance in page where !glance.isForeign && selection.admits(group: glance.identity.group) {
             let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)

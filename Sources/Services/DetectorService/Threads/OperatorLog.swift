@@ -64,6 +64,9 @@ struct OperatorLog {
             metadata["nodes"] = "\(pause.target)"
             metadata["seconds"] = "\(pause.duration.nanoseconds.seconds)"
         case .resume(let target), .forget(let target): metadata["nodes"] = "\(target)"
+        case .forgetInStates(let selection, let states):
+            metadata["nodes"] = "\(selection)"
+            metadata["state"] = "\(states.map(\.rawValue).sorted().joined(separator: ","))"
         case .record(let isOn): metadata["on"] = "\(isOn)"
         case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: return
         }

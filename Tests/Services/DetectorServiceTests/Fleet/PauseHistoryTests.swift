@@ -39,7 +39,7 @@ private final class PauseHistory {
             switch request {
             case .pause: self = .pause
             case .resume: self = .resume
-            case .forget: self = .forget
+            case .forget, .forgetInStates: self = .forget
             case .tune: self = .tune
             case .status, .nodes, .matchingNodes, .groups, .overview, .node, .explain, .policies, .whatIf, .suggest,
                 .record:

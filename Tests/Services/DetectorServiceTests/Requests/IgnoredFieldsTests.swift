@@ -37,7 +37,7 @@ import Testing
 
     @Test(arguments: [
         (#""do":"tune","level":"suspect","policy":"phi=3","labels":["zone=a"]"#, "labels"),
-        (#""do":"forget","group":"db","state":"suspected""#, "state"),
+        (#""do":"resume","group":"db","state":"suspected""#, "state"),
         (#""do":"pause","group":"db","seconds":5,"level":"evict""#, "level"),
         (#""do":"record","on":true,"group":"db""#, "group"),
     ]) func `refuses a change if it restricts other requests`(fields: String, name: String) {
@@ -80,6 +80,7 @@ import Testing
             "group": #""edge""#, "level": #""evict""#, "policy": #""phi=4""#, "unset": "true", "seconds": "7",
             "labels": #"["a"]"#, "until_heard": "true", "reason": #""why""#, "on": "false", "state": #""new""#,
             "fields": #"["phi"]"#, "order": #""name""#, "buckets": "8", "outages": "9", "own": "true",
+            "having": #"["pause"]"#, "review": "true",
         ]
         let frame = ControlFrame(id: 0, action: "")
         let fieldCount = Mirror(reflecting: frame).children.count + Mirror(reflecting: frame.pauseFlags).children.count

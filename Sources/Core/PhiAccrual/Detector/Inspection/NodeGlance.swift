@@ -74,4 +74,14 @@ extension Inspector {
         }
         return (page, next)
     }
+
+    /// The nodes that `glances` leaves out of these slots, because their names are unknown.
+    package func namelessNodes(from cursor: Int, limit: Int) -> [(slot: Int, key: NodeKey)] {
+        nodes.page(from: cursor, limit: limit).slots.filter { nodes.coldStates[$0].identity == nil }
+            .map { ($0, NodeKey(rawValue: nodes[$0].key)) }
+    }
+
+    /// As `NodeStatus.samples`.
+    /// - Precondition: The glance is of this detector, and of its present step.
+    package func samples(of glance: NodeGlance) -> Int { nodes.models.history(glance.slot).samples }
 }
