@@ -31,7 +31,7 @@ extension Phi: CommandGuide {
 
         MORE COMMANDS:
           Operate:    backup, restore, keygen, key, relay, gossip, lead
-          Evaluate:   demo, record, compare, plan, fit, simulate, simulate-gossip, swarm
+          Evaluate:   demo, record, compare, plan, fit, simulate, swarm
 
         See 'phi help <subcommand>' for details, and 'phi --version' for the version.
         'phi --generate-completion-script bash' prints completions, also for zsh or fish.

@@ -21,9 +21,10 @@ import Testing
         #expect(help.contains("See 'phi help <subcommand>'"))
     }
 
-    @Test func `names each command in its overview`() {
+    @Test func `names each command for users in its overview`() {
         let words = Set(Phi.overview.split { $0 == "," || $0.isWhitespace }.map(String.init))
-        #expect(groups.joined().allSatisfy(words.contains))
+        let omitted: [String] = groups.flatMap { $0 }.filter { !words.contains($0) }
+        #expect(omitted == ["simulate-gossip"])
     }
 
     @Test func `leads from each foreign word to one command and its options`() throws {
