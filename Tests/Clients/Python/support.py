@@ -1,4 +1,5 @@
 """Real detectors, and programs that use the package. Only a failing test reaches a bound."""
+import importlib.util
 import os
 import subprocess
 import sys
@@ -7,12 +8,17 @@ import time
 from pathlib import Path
 
 import phi_detector as phi
+import pytest
 import zmq
 from harness import SOCKETS, Detector, free_port
 from phi_detector._core.frames import Announcement, Heartbeat
 
 ROOT = Path(__file__).resolve().parents[3]
 BOUND = 60  # s
+
+
+def needs(module):
+    return pytest.mark.skipif(not importlib.util.find_spec(module), reason=f"needs {module}: run tools/setup --all-tests")
 
 
 def cases(all_cases, quickly_one_in):

@@ -1,7 +1,6 @@
 """The package changes nothing for the program that uses it, and says so if it is misused."""
 import asyncio
 import gzip
-import importlib.util
 import os
 import pickle
 import re
@@ -15,11 +14,7 @@ import phi_detector as phi
 import pytest
 from harness import until
 from phi_detector._host import threads, zones
-from support import BOUND, ROOT, read, verdicts
-
-
-def needs(module):
-    return pytest.mark.skipif(not importlib.util.find_spec(module), reason=f"needs {module}: run tools/setup --all-tests")
+from support import BOUND, ROOT, needs, read, verdicts
 
 
 @pytest.mark.parametrize("patch", [

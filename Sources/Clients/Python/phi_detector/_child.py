@@ -1,5 +1,6 @@
 """The child process that sends its parent's heartbeats. Its standard input is a socket: it reads the plan from it, and writes reports to it."""
 import _socket
+import contextlib
 import json
 import math
 import os
@@ -8,8 +9,10 @@ import socket
 import sys
 import time
 
-from ._connection import wait_for_input
+from ._core.messages import JSONObject
 from ._endpoints import Endpoint
+from ._host import tasks
+from ._host.waiting import wait_for_input
 from ._owner import Owner
 from ._sender import Plan, Sender
 from ._sigterm import LATEST_END
@@ -21,7 +24,9 @@ class _Parent(Owner):
 
     def __init__(self, process: int, reports: _socket.socket, sigterm: int) -> None:
         """The descriptor `sigterm` becomes readable when the parent gets a SIGTERM that should end it."""
-        super().__init__(reports)
+        super().__init__(self._write)
+        self._reports = reports
+        reports.setblocking(False)
         self._process = process
         self._sigterm = _socket.socket(fileno=sigterm)
         self._latest_end = math.inf
@@ -43,6 +48,11 @@ class _Parent(Owner):
         except OSError:
             return False
 
+    def _write(self, fields: JSONObject) -> None:
+        """A parent that does not read must not delay its heartbeats."""
+        with contextlib.suppress(OSError):
+            self._reports.send(json.dumps(fields).encode() + b"\n", getattr(_socket, "MSG_NOSIGNAL", 0))
+
     def _has_sigterm(self) -> bool:
         # The socket is also readable, but empty, after the parent has replaced its program by exec.
         return bool(wait_for_input([self._sigterm.fileno()], 0) and self._sigterm.recv(1, socket.MSG_PEEK))
@@ -57,4 +67,7 @@ def main() -> None:
         commands = _socket.socket(fileno=fields.pop("commands"))
         sender = Sender(Plan(**fields | {"endpoints": [Endpoint(**endpoint) for endpoint in fields["endpoints"]]}), commands, parent)
         parent.note_subscribed(False)
-        sender.run()
+        try:
+            tasks.run(sender.live())
+        finally:
+            sender.close()

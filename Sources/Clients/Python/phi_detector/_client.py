@@ -11,10 +11,11 @@ import zmq
 
 from . import _own_pauses
 from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, Status, Suspicion
-from ._connection import Connection, wait_in_program
+from ._connection import Connection
 from ._core.messages import MAX_SIZE, JSONObject, as_object, parse_object
 from ._endpoints import Endpoint, addresses, secured
 from ._errors import NoAnswer, Refused
+from ._host.waiting import wait_in_program
 from ._keys import KeyPath
 from ._life import is_own_node
 

@@ -3,22 +3,23 @@ import contextlib
 import itertools
 import math
 import os
-import selectors
 import struct
 import time
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 import zmq
 
 from . import _liveness
 from ._core.attempts import Attempts
 from ._endpoints import Endpoint
-from ._host.descriptors import Uninherited, check_free, is_connection
+from ._gate import NOT_ACCEPTED, Gate
+from ._host.contexts import Context, new_context, shared_contexts
+from ._host.descriptors import Uninherited, is_connection
 from ._host.retransmission import pace
-from ._host.threads import is_green, real_sleep
+from ._host.waiting import Socket, Source, has_input, wait_for_input
 from ._lookup import Lookup
 
-Socket = zmq.Socket[bytes]
 Options = Sequence[tuple[int, int | bytes]]
 
 _EVENTS = zmq.EVENT_CONNECTED | zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_DISCONNECTED | zmq.EVENT_CONNECT_RETRIED
@@ -29,40 +30,23 @@ _OPTIONS: Options = [
     (zmq.RECONNECT_IVL, 1 << 29),  # ms: never. With -1, libzmq would not report an attempt that fails.
 ]
 _LOOKUP_INTERVAL = 1.0  # s
-_LOOKUP_POLL = 0.02  # s
+_MIN_LOOKUP_POLL = 0.02  # s
+_MAX_LOOKUP_POLL = 0.25  # s; many nodes that wait for a slow resolver must leave time for the others
 _MAX_BATCH = 1000  # messages, so that a flood delays nothing else
-_DESCRIPTORS = 12  # a little more than a context with a socket, its monitor, and its connection needs
-_MAX_WAIT = 3600.0  # s; libzmq counts milliseconds in an int
+
+_monitor_numbers = itertools.count()
 
 
-def has_input(socket: Socket) -> bool:
-    """Unlike a poll, this keeps the interpreter's lock, which a busy process is slow to give back."""
-    return socket.get(zmq.EVENTS) in (zmq.POLLIN, zmq.POLLIN | zmq.POLLOUT)
+class _Event(NamedTuple):
+    kind: int
+    descriptor: int
+    address: bytes
 
 
-def wait_for_input(sources: Sequence[Socket | int], seconds: float) -> list[Socket | int]:
-    """The sockets and file descriptors that can be read. It stops the whole thread."""
-    poller = zmq.Poller()
-    for source in sources:
-        poller.register(source, zmq.POLLIN)
-    timeout = math.ceil(1000 * min(max(0, seconds), _MAX_WAIT))
-    if not sources:
-        real_sleep(timeout / 1000)  # a poller without sources returns at once
-    return [source for source, _ in poller.poll(timeout)]
-
-
-def wait_in_program(sources: Sequence[Socket], seconds: float) -> None:
-    """Waits for input on a thread of the program, and lets its other green threads run."""
-    if not is_green():
-        wait_for_input(sources, seconds)
-    elif not sources or seconds <= 0 or any(map(has_input, sources)):
-        time.sleep(0 if sources else min(max(0, seconds), _MAX_WAIT))
-    else:
-        # The descriptor of a ZeroMQ socket signals only what happens after the socket was last asked.
-        with selectors.DefaultSelector() as selector:
-            for source in sources:
-                selector.register(source.fileno(), selectors.EVENT_READ)
-            selector.select(min(seconds, _MAX_WAIT))
+def _read_event(monitor: Socket) -> _Event:
+    header, address = monitor.recv_multipart()
+    kind, descriptor = struct.unpack_from("=Hi", header)
+    return _Event(kind, descriptor, address)
 
 
 class Connection:
@@ -71,35 +55,84 @@ class Connection:
 
     One thread at a time may use it. Wait for `sources` until `wake_up`, and call `advance` after each wait. After a fork, the child
     makes its own connection.
+
+    With keys, the bytes pass through a `Gate`, which `advance` drives.
     """
 
-    def __init__(self, endpoint: Endpoint, kind: int, options: Options, heartbeat_interval: float | None = None) -> None:
-        """Only a connection that carries heartbeats has an interval."""
+    def __init__(
+        self, endpoint: Endpoint, kind: int, options: Options, heartbeat_interval: float | None = None, *,
+        shares_context: bool = False, is_unattended: bool = False,
+    ) -> None:
+        """Only a connection that carries heartbeats has an interval. Only the thread of a sender may share a context.
+
+        The owner of an unattended connection may do other work for long between its calls, and waits only for `sockets`.
+        """
         self.endpoint = endpoint
         self.is_connected = False
-        #: Why it is not connected, and what to check.
-        self.problem = "the connection is not established yet"
-        self.wake_up = -math.inf
+        self._problem = "the connection is not established yet"
+        self._has_begun_handshake = False
+        #: Infinite while an attempt lasts.
+        self._next_attempt = -math.inf
+        self._is_unattended = is_unattended
+        self._gate: Gate | None = None
+        #: After `finish`: until when the gate may pass on what is left.
+        self._end_of_linger = math.inf
         self._kind = kind
         self._options = options
         self._heartbeat_interval = heartbeat_interval
+        self._shares_context = shares_context
+        self._is_finishing = False
+        #: Whether libzmq will still report that it has freed the socket.
+        self._awaits_release = False
         self._attempts = Attempts(endpoint.known_addresses)
         self._lookup: Lookup | None = None
         self._next_lookup = -math.inf
-        self._numbers = itertools.count()
         self._process = os.getpid()
-        self._context: zmq.Context[Socket] | None = None
+        self._context: Context | None = None
         self._descriptor: Uninherited | None = None
         self._socket: Socket | None = None
         self._monitor: Socket | None = None
 
     @property
-    def sources(self) -> list[Socket]:
+    def sockets(self) -> list[Socket]:
         return [socket for socket in (self._socket, self._monitor) if socket is not None]
+
+    @property
+    def sources(self) -> list[Source]:
+        gate = self._driven_gate
+        return [*self.sockets, *(gate.sources if gate else [])]
+
+    @property
+    def wake_up(self) -> float:
+        gate = self._driven_gate
+        return min(self._next_attempt, gate.wake_up, self._end_of_linger) if gate else self._next_attempt
+
+    @property
+    def problem(self) -> str:
+        """Why it is not connected, and what to check."""
+        if not self._has_begun_handshake or self._gate and not self._gate.has_reached_server:
+            return self._problem
+        return "the handshake does not succeed: check that this is the right port, and " + (
+            "that the detector has this server key and lists this client's key in a role file" if self.endpoint.secret_key
+            else "whether the detector requires keys (PHI_KEY and PHI_SERVER_KEY), or on its own machine its Unix group")
 
     @property
     def has_failed(self) -> bool:
         return self._attempts.has_failed
+
+    @property
+    def has_message(self) -> bool:
+        return self._socket is not None and has_input(self._socket)
+
+    @property
+    def is_flushing(self) -> bool:
+        """After `finish`: whether `close` would have to wait."""
+        return self._awaits_release or self._driven_gate is not None
+
+    @property
+    def _driven_gate(self) -> Gate | None:
+        """The gate, if it is open and has no thread of its own."""
+        return self._gate if self._gate and self._gate.is_open and not self._is_unattended else None
 
     def describe_silence(self, seconds: float) -> str:
         problem = self.problem or "it is connected, and may be stopped or overloaded"
@@ -110,15 +143,22 @@ class Connection:
         if self._process != os.getpid():
             self.close()
             self._process, self._lookup = os.getpid(), None
-            self.wake_up = now
+            self._is_finishing = False
+            self._end_of_linger = math.inf
+            self._next_attempt = now
+        if gate := self._driven_gate:
+            gate.advance(now)
+            if now >= self._end_of_linger:
+                gate.close()
         while self._monitor is not None and has_input(self._monitor):
-            header, address = self._monitor.recv_multipart()
-            event, descriptor = struct.unpack_from("=Hi", header)
-            if event == zmq.EVENT_CONNECTED:
-                self._note_connection(descriptor, address)
-            self._apply(event, now)
+            event = _read_event(self._monitor)
+            if event.kind == zmq.EVENT_CONNECTED:
+                self._note_connection(event.descriptor, event.address)
+            elif event.kind == zmq.EVENT_MONITOR_STOPPED:
+                self._awaits_release = False
+            self._apply(event.kind, now)
         # What a detector sent before it ended is read first.
-        if now >= self.wake_up and not (self._socket is not None and has_input(self._socket)):
+        if now >= self._next_attempt and not self.has_message:
             self._close_socket()
             self._attempt(now)
 
@@ -149,10 +189,33 @@ class Connection:
         if self.is_connected:
             self._fail(now, "it accepted the connection, and may be stopped or cut off")
 
+    def finish(self, linger: int) -> None:
+        """Begins to close, and gives what was sent `linger` milliseconds to leave. Go on calling `advance` while `is_flushing`."""
+        if self._socket is None or not self.is_connected or not linger or self._process != os.getpid():
+            self._close_socket()
+        else:
+            # The end of a context waits for the last write. A shared context goes on, so there the monitor must tell.
+            self._awaits_release = self._shares_context
+            if not self._shares_context:
+                self._socket.monitor(None, 0)
+            self._socket.close(linger)
+            self._end_of_linger = time.monotonic() + linger / 1000
+            self._socket = None
+        self._is_finishing = True
+        self.is_connected = False
+        self._next_attempt = math.inf
+
     def close(self, linger: int = 0) -> None:
         """Waits up to `linger` milliseconds for what was sent to leave."""
-        self._close_socket(linger if self.is_connected else 0)
-        if self._context is not None:
+        if not self._is_finishing:
+            self.finish(linger)
+        while self.is_flushing:
+            wait_for_input(self.sources, self.wake_up - time.monotonic())
+            self.advance(time.monotonic())
+        self._close_socket()
+        if self._context is not None and self._shares_context:
+            shared_contexts.release(self._context)
+        elif self._context is not None:
             self._context.term()
         self._context = None
 
@@ -164,38 +227,40 @@ class Connection:
                 pace(descriptor, self._heartbeat_interval)
 
     def _apply(self, event: int, now: float) -> None:
-        if self.wake_up != math.inf:
+        if self._next_attempt != math.inf or self._is_finishing:
             return  # this attempt is over
         if event == zmq.EVENT_CONNECTED:
-            self.problem = "the handshake does not succeed: check that this is the right port, and " + (
-                "that the detector has this server key and lists this client's key in a role file" if self.endpoint.secret_key
-                else "whether the detector requires keys (PHI_KEY and PHI_SERVER_KEY), or on its own machine its Unix group")
+            self._has_begun_handshake = True
         elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
             self.is_connected = True
-            self.problem = ""
+            self._has_begun_handshake = False
+            self._problem = ""
             self._attempts.succeed()
+        elif self._gate and self._gate.problem:
+            self._fail(now, self._gate.problem)
         elif event == zmq.EVENT_DISCONNECTED:
             self._fail(now, self.problem or "it closed the connection")
         else:
-            self._fail(now, "nothing accepts the connection: check that 'phi detect' runs there")
+            self._fail(now, NOT_ACCEPTED)
 
     def _fail(self, now: float, problem: str) -> None:
         self.is_connected = False
-        self.problem = problem
+        self._has_begun_handshake = False
+        self._problem = problem
         # Not from the module random: a program that seeds it must get the same numbers with and without Phi.
-        self.wake_up = now + self._attempts.fail(jitter=os.urandom(1)[0] / 256)
+        self._next_attempt = now + self._attempts.fail(jitter=os.urandom(1)[0] / 256)
 
     def _attempt(self, now: float) -> None:
         self._look_up(now)
         if address := self._attempts.next_address():
             try:
                 self._open(address)
-                self.wake_up = math.inf
-            except (zmq.ZMQError, OSError) as error:
+                self._next_attempt = math.inf
+            except (zmq.ZMQError, OSError, RuntimeError) as error:
                 self._close_socket()
                 self._fail(now, f"cannot open a socket: {error}")
         elif self._lookup:
-            self.wake_up = now + _LOOKUP_POLL
+            self._next_attempt = now + min(max(_MIN_LOOKUP_POLL, (now - self._lookup.start) / 4), _MAX_LOOKUP_POLL)
         else:
             self._fail(now, self.problem)
 
@@ -205,7 +270,7 @@ class Connection:
             if self._lookup.hosts:
                 self._attempts.addresses = [self.endpoint.at(host) for host in self._lookup.hosts]
             else:
-                self.problem = f"cannot look up its name: {self._lookup.failure}"
+                self._problem = f"cannot look up its name: {self._lookup.failure}"
             self._lookup = None
             self._next_lookup = now + _LOOKUP_INTERVAL
         if not self._lookup and now >= self._next_lookup and self.endpoint.host and not self.endpoint.known_addresses:
@@ -213,8 +278,7 @@ class Connection:
 
     def _open(self, address: str) -> None:
         if self._context is None:
-            check_free(_DESCRIPTORS)
-            self._context = zmq.Context()
+            self._context = shared_contexts.acquire() if self._shares_context else new_context()
         self._socket = socket = self._context.socket(self._kind)
         for option, value in (*_OPTIONS, *self._options, (zmq.IPV6, int("[" in address))):
             socket.set(option, value)
@@ -222,20 +286,27 @@ class Connection:
             socket.set(zmq.CURVE_SECRETKEY, self.endpoint.secret_key.encode())
             socket.set(zmq.CURVE_PUBLICKEY, zmq.curve_public(self.endpoint.secret_key.encode()))
             socket.set(zmq.CURVE_SERVERKEY, self.endpoint.server_key.encode())
+            socket.set(zmq.HEARTBEAT_TIMEOUT, 0)  # the gate judges the answers to pings
+            self._gate = Gate(address, self._heartbeat_interval)
+            address = self._gate.address
+            if self._is_unattended:
+                self._gate.run_in_background()
         # A closed socket keeps its monitor's address for a moment.
-        monitored = f"inproc://monitor-{next(self._numbers)}"
-        socket.monitor(monitored, _EVENTS)
+        monitored = f"inproc://monitor-{next(_monitor_numbers)}"
         self._monitor = self._context.socket(zmq.PAIR)
+        socket.monitor(monitored, _EVENTS | zmq.EVENT_MONITOR_STOPPED if self._shares_context else _EVENTS)
         self._monitor.connect(monitored)
         socket.connect(address)
 
-    def _close_socket(self, linger: int = 0) -> None:
+    def _close_socket(self) -> None:
         # libzmq's thread would wait for ever to report an event to a monitor that is closed. In a forked child, pyzmq closes nothing.
         if self._socket is not None and self._process == os.getpid():
             self._socket.monitor(None, 0)
         if self._socket is not None:
-            self._socket.close(linger)
+            self._socket.close(0)
         if self._monitor is not None:
             self._monitor.close(0)
-        self._socket = self._monitor = self._descriptor = None
+        if self._gate is not None:
+            self._gate.close()
+        self._socket = self._monitor = self._descriptor = self._gate = None
         self.is_connected = False

@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterable, Sequence
 import zmq
 
 from . import _liveness
-from ._connection import Connection, Options, Socket, wait_in_program
+from ._connection import Connection, Options
 from ._core.frames import Announcement
 from ._endpoints import Endpoint
+from ._host.waiting import Source, wait_in_program
 
 #: Takes a level of `logging`, and a text.
 Log = Callable[[int, str], None]
@@ -22,20 +23,23 @@ _OPTIONS: Options = [
 LINGER = 500  # ms for the last frames to leave
 STARTING_TIME = 2.0  # s in which a node's first connections may still be under way
 _TIME_OF_OTHERS = 1.0  # s that further detectors may take after the first
+_READING_TIME = 0.01  # s after which a node stops reading a flood of subscriptions, and lets the other nodes of its thread run
 _WARNING_DELAY = 3.0  # s without a subscriber; a quick restart of the detector is not logged
 
 
 class Detector:
     """The connection to a detector or a relay, and what it has subscribed to."""
 
-    def __init__(self, endpoint: Endpoint, announcement: Announcement, interval: float, log: Log, now: float) -> None:
-        self.connection = Connection(endpoint, zmq.XPUB, _OPTIONS, interval)
+    def __init__(self, endpoint: Endpoint, announcement: Announcement, interval: float, log: Log, now: float, *, shares_context: bool = False) -> None:
+        self.connection = Connection(endpoint, zmq.XPUB, _OPTIONS, interval, shares_context=shares_context)
         self.has_subscribed = False  # to any nodes, through the present connection
         self.prefixes: set[bytes] = set()  # those that cover this node: at most eleven
         self._announcement = announcement
         self._log = log
         self._warning_due = now + _WARNING_DELAY
         self._has_warned = False
+        self._reading_time = _READING_TIME if shares_context else math.inf
+        self._has_unread = False
 
     @property
     def wake_up(self) -> float:
@@ -43,12 +47,13 @@ class Detector:
 
     @property
     def is_starting(self) -> bool:
-        return not self.has_subscribed and (self.connection.is_connected or not self.connection.has_failed)
+        return self._has_unread or not self.has_subscribed and (self.connection.is_connected or not self.connection.has_failed)
 
     def advance(self, now: float) -> bool:
         """Returns whether there is a new subscriber of this node."""
         self.connection.advance(now)
         is_new = False
+        self._has_unread = False
         for message, *_ in self.connection.receive():
             self.has_subscribed = True
             if message.startswith(b"\x01") and self._announcement.is_selected_by(message[1:]):
@@ -56,6 +61,9 @@ class Detector:
                 is_new = True
             elif message.startswith(b"\x00"):
                 self.prefixes.discard(message[1:])
+            if time.monotonic() > now + self._reading_time:
+                self._has_unread = self.connection.has_message
+                break
         if is_new:
             self.connection.advance(now)  # the report of the handshake comes before the subscription
         if not self.connection.is_connected:
@@ -86,7 +94,7 @@ class Detector:
 
 def deliver(
     frames: Iterable[bytes], announcement: Announcement, endpoints: Sequence[Endpoint], log: Log, *, patience: float = 0,
-    wait: Callable[[Sequence[Socket], float], object] = wait_in_program,
+    wait: Callable[[Sequence[Source], float], object] = wait_in_program,
 ) -> None:
     """Sends the frames once to each detector, on the caller's thread. Until one has them, all are tried again for `patience` seconds.
 
@@ -104,6 +112,7 @@ def deliver(
                 if detector.has_subscribed:
                     for frame in frames:
                         detector.connection.send(frame)
+                    detector.connection.close(LINGER)  # with keys, the frames leave only while the connection is attended
                     waiting.remove(detector)
             if any(detector.prefixes for detector in detectors):
                 patience = 0

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from . import _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
-from ._connection import wait_for_input
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._endpoints import Endpoint, ServerKeys, addresses, refusal, secured
@@ -19,9 +18,10 @@ from ._host import endings
 from ._host.invitation import InvalidInvitation
 from ._host.job_options import JobOptions
 from ._host.threads import real_sleep, start_real_thread
+from ._host.waiting import wait_for_input
 from ._keys import KeyPath
+from ._log import log_about
 from ._own_pauses import end_pause
-from ._runner import log_about
 
 if TYPE_CHECKING:
     if sys.version_info >= (3, 11):

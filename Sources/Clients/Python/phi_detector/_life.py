@@ -1,10 +1,11 @@
 """One life of a node, from its first heartbeat to its last word, and the lives that this process has."""
-import contextlib
 import dataclasses
 import functools
 import logging
+import math
 import os
 import time
+import weakref
 from collections.abc import Callable, Mapping
 
 from . import _sigterm, _workers
@@ -12,8 +13,9 @@ from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._endpoints import refusal
 from ._host import endings
+from ._log import log_about
 from ._own_pauses import end_pause, is_paused
-from ._runner import Runner, log_about
+from ._runner import Runner
 from ._sender import PROGRESS, Ending, Plan
 
 _TIME_TO_LEAVE = 0.05  # s; libzmq writes on its own thread, and does not say when it has
@@ -25,7 +27,7 @@ _REVOCATION_TIME = 60.0
 
 @dataclasses.dataclass
 class _Record:
-    """What is kept of a life for a minute after its end. It holds no file descriptor. Times are those of the monotonic clock."""
+    """What is kept of a life for at least a minute after its end. It holds no file descriptor. Times are those of the monotonic clock."""
 
     plan: Plan
     start: float
@@ -47,9 +49,13 @@ class _Record:
 
 
 #: The lives of this process whose senders may still run.
-_lives: list["Life"] = []
+_lives: dict["Life", None] = {}
+#: The last life that has begun, by the name of its node and each address to which it sends.
+_last_lives = weakref.WeakValueDictionary[tuple[str, str], "Life"]()
 #: The lives that have ended lately, by the names of their nodes.
 _records: dict[str, _Record] = {}
+#: When the old records are dropped next. Doing that at each start would take quadratic time.
+_next_expiry = -math.inf
 
 
 class Life:
@@ -58,7 +64,10 @@ class Life:
 
     def __init__(self, plan: Plan, *, has_child: bool) -> None:
         """It replaces a life with the same name in this process, whose heartbeats would otherwise undo this one's last word."""
-        for other in [other for other in _lives if _is_same_node(other._runner.plan, plan)]:
+        destinations = [(plan.name, endpoint.address) for endpoint in plan.endpoints]
+        for other in map(_last_lives.get, destinations):
+            if other is None or other not in _lives:
+                continue
             if other.is_running:
                 log_about(plan.name, logging.WARNING, "this process has started the node again, so its earlier heartbeats stop")
                 other.end(Ending.SILENCE)
@@ -69,7 +78,8 @@ class Life:
         self._is_recorded = False
         self.is_running = True
         self._runner = Runner(dataclasses.replace(plan, incarnation=_next_incarnation(plan)), has_child=has_child)
-        _lives.append(self)
+        _lives[self] = None
+        _last_lives.update(dict.fromkeys(destinations, self))
         _workers.accept_progress(plan.name, functools.partial(self.command, PROGRESS))
         endings.call_at_failure(_report_failure)
 
@@ -137,8 +147,7 @@ class Life:
         if not self._is_recorded:
             self._is_recorded = True
             _records[self._runner.plan.name] = _Record(self._runner.plan, self._start, time.monotonic(), self._is_revocable)
-            with contextlib.suppress(ValueError):  # another thread was faster
-                _lives.remove(self)
+            _lives.pop(self, None)
 
 
 def is_own_node(name: str) -> bool:
@@ -153,11 +162,20 @@ def _is_same_node(one: Plan, other: Plan) -> bool:
 
 def _next_incarnation(plan: Plan) -> int:
     """Detectors tell two lives apart by the second of their start, so a life that follows in the same second takes the next one."""
-    for name, record in list(_records.items()):
-        if time.monotonic() - record.end > _REVOCATION_TIME:
-            _records.pop(name, None)
+    _drop_old_records()
     now, earlier = int(time.time()), _records.pop(plan.name, None)
     return now + 1 if earlier and _is_same_node(earlier.plan, plan) and earlier.plan.incarnation >= now else now
+
+
+def _drop_old_records() -> None:
+    global _next_expiry
+    now = time.monotonic()
+    if now < _next_expiry:
+        return
+    _next_expiry = now + _REVOCATION_TIME
+    for name, record in list(_records.items()):
+        if now - record.end > _REVOCATION_TIME:
+            _records.pop(name, None)
 
 
 def _report_failure(reason: str) -> None:

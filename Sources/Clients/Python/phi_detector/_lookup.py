@@ -1,5 +1,6 @@
 """Looks a name up on another thread. libzmq would do it on the thread of its connections, and use only the first address."""
 import socket
+import time
 
 from ._host.threads import original, start_real_thread
 
@@ -9,6 +10,7 @@ class Lookup:
         #: IPv4 first. None while the resolver works, and empty if it failed.
         self.hosts: list[str] | None = None
         self.failure = ""
+        self.start = time.monotonic()
         self._name = name
         self._resolve = original("socket", "getaddrinfo")
         try:

@@ -16,7 +16,7 @@ from ._errors import Error
 from ._host import endings
 from ._keys import KeyPath
 from ._life import Life
-from ._runner import log_about
+from ._log import log_about
 from ._sender import LOOP_TURN, PROGRESS, Ending, Plan
 from ._workers import StandIn, stand_in_for
 

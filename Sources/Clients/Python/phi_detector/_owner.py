@@ -1,8 +1,8 @@
 """The process that the heartbeats speak for, as its sender sees it."""
-import _socket
-import contextlib
-import json
 import math
+from collections.abc import Callable
+
+from ._core.messages import JSONObject
 
 
 class Owner:
@@ -11,9 +11,9 @@ class Owner:
     #: Seconds after which the sender asks `exists` again at the latest.
     check_interval = math.inf
 
-    def __init__(self, reports: _socket.socket) -> None:
-        self._reports = reports
-        reports.setblocking(False)
+    def __init__(self, report: Callable[[JSONObject], None]) -> None:
+        """`report` must never wait."""
+        self._report = report
 
     def exists(self) -> bool:
         return True
@@ -22,16 +22,11 @@ class Owner:
         return False
 
     def note_subscribed(self, is_subscribed: bool) -> None:
-        self._write(subscribed=is_subscribed)
+        self._report({"subscribed": is_subscribed})
 
     def note_known(self) -> None:
         """A heartbeat has gone to a detector that has subscribed."""
-        self._write(known=True)
+        self._report({"known": True})
 
     def log(self, level: int, text: str) -> None:
-        self._write(level=level, text=text)
-
-    def _write(self, **fields: object) -> None:
-        """An owner that does not read must not delay its heartbeats."""
-        with contextlib.suppress(OSError):
-            self._reports.send(json.dumps(fields).encode() + b"\n", getattr(_socket, "MSG_NOSIGNAL", 0))
+        self._report({"level": level, "text": text})

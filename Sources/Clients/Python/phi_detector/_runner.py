@@ -1,7 +1,9 @@
-"""Runs a `Sender` on a thread or in a child process, and is its owner's end of the two sockets between them.
+"""Runs a `Sender` on a thread or in a child process, and is its owner's end of the socket that carries commands to it.
 
-One socket carries commands to the sender. The sender shuts it down when it has ended. The other carries the sender's reports, as lines of
-JSON. An ordinary thread of the program reads and logs them, so that a handler that waits, as for a full pipe, delays no heartbeat.
+The sender shuts that socket down when it has ended. A child sends its reports through a second socket, as lines of JSON, and an ordinary
+thread of the program reads and logs them.
+
+Each node has its own socket for commands, so a node that floods its sender takes no room from the commands of another node.
 """
 import _socket
 import contextlib
@@ -19,9 +21,11 @@ import weakref
 from collections.abc import Callable, Mapping
 
 from . import _sigterm
-from ._core.messages import parse_object
+from ._core.messages import JSONObject, parse_object
 from ._errors import Error
-from ._host.threads import leave_signals_to_the_program, real_ident, start_real_thread
+from ._host import tasks
+from ._host.threads import leave_signals_to_the_program, real_ident
+from ._log import Log, log_about
 from ._owner import Owner
 from ._sender import Ending, Plan, Sender, end_command, labels_command
 
@@ -39,13 +43,6 @@ for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGUSR1, sign
 from phi_detector._child import main
 main()"""
 
-logger = logging.getLogger("phi_detector")
-
-
-def log_about(name: str, level: int, text: str) -> None:
-    """Logs a text about the node or job with this name."""
-    logger.log(level, "%s: %s", name, text)
-
 
 class Runner:
     """It takes no lock, so any thread, a signal handler, or a forked child may call it."""
@@ -58,15 +55,19 @@ class Runner:
         self.known_since = math.inf
         self._process = os.getpid()
         self._is_ending = False
-        self._is_following = True
+        self._is_running = True
+        #: A sender on a thread must not call the program's handlers itself.
+        self._log = None if has_child else Log(plan.name)
         self._child: subprocess.Popen[bytes] | None = None
         self._commands, self._commands_of_sender = _socket.socketpair()
         self._commands.setblocking(False)
         # The sockets close only when no one refers to this object, since another thread may be about to write a command.
         for end in (self._commands, self._commands_of_sender):
             weakref.finalize(self, end.close).atexit = False
-        reports = self._start_child() if has_child else self._start_thread()
-        threading.Thread(target=self._follow, args=(reports, real_ident()), name="phi-log", daemon=True).start()
+        if self._log:
+            self._start_task(self._log)
+        else:
+            threading.Thread(target=self._follow, args=(self._start_child(), real_ident()), name="phi-log", daemon=True).start()
 
     def command(self, line: bytes) -> bool:
         """Never waits. A sender that has ended, or has not read thousands of lines, misses it. The result is then False."""
@@ -100,7 +101,7 @@ class Runner:
         if self._child and not self._has_sender_ended():
             self._child.kill()
         end = time.monotonic() + _LOG_TIME
-        while self._is_following and time.monotonic() < end:
+        while (self._is_running or self._log and not self._log.is_empty) and time.monotonic() < end:
             time.sleep(0.002)
 
     def log(self, level: int, text: str) -> None:
@@ -111,22 +112,21 @@ class Runner:
         try:
             return not self._commands.recv(1)
         except BlockingIOError:
-            return not self._is_following
+            return not self._is_running
         except OSError:
             return True
 
-    def _start_thread(self) -> int:
-        """Returns the descriptor for the reports."""
-        reports, other_end = _socket.socketpair()
-        sender = Sender(self.plan, self._commands_of_sender, Owner(other_end))
+    def _start_task(self, log: Log) -> None:
+        sender = Sender(self.plan, self._commands_of_sender, Owner(lambda fields: self._apply(fields, log.add)))
 
-        def send() -> None:
-            with contextlib.closing(other_end):
-                sender.run()
-                other_end.shutdown(socket.SHUT_WR)  # forked children have the descriptor too
+        def clean_up() -> None:
+            try:
+                sender.close()
+            finally:
+                log.close()
+                self._is_running = False
 
-        start_real_thread(send)
-        return reports.detach()
+        tasks.start(sender.live(), clean_up, self.plan.load)
 
     def _start_child(self) -> int:
         """Returns the descriptor for the reports, once the child has sent the first one."""
@@ -171,7 +171,7 @@ class Runner:
                 self._restart_child()
                 pause = _RESTART_PAUSE if time.monotonic() - began > _START_TIMEOUT else min(2 * pause, _START_TIMEOUT)
         finally:
-            self._is_following = False
+            self._is_running = False
 
     def _restart_child(self) -> None:
         """Returns when the new child has ended too."""
@@ -193,10 +193,13 @@ class Runner:
             while reports.recv(1, socket.MSG_PEEK) and self._process == os.getpid():
                 *lines, unread = (unread + reports.recv(65_536)).split(b"\n")
                 for fields in map(parse_object, lines):
-                    if "subscribed" in fields:
-                        self.is_subscribed = fields["subscribed"]
-                    elif "known" in fields:
-                        self.known_since = time.monotonic()
-                    elif fields:
-                        self.log(fields["level"], fields["text"])
+                    self._apply(fields, self.log)
         self.is_subscribed = False
+
+    def _apply(self, report: JSONObject, log: Callable[[int, str], None]) -> None:
+        if "subscribed" in report:
+            self.is_subscribed = report["subscribed"]
+        elif "known" in report:
+            self.known_since = time.monotonic()
+        elif report:
+            log(report["level"], report["text"])

@@ -1,4 +1,4 @@
-"""The loop that sends a node's frames, on a thread or in a child process.
+"""The loop that sends a node's frames, as a task on a thread or in a child process.
 
 The owner writes lines to a socket: `PROGRESS`, `LOOP_TURN`, new labels, or a JSON object to end the node. If the socket closes, the node falls silent.
 """
@@ -9,16 +9,15 @@ import json
 import logging
 import math
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ._connection import wait_for_input
 from ._core.frames import MAX_REASON, Announcement, Report
 from ._core.messages import parse_object
 from ._core.pacing import Pacing, Schedule, Watchdog, WorkSteps
 from ._detectors import LINGER, STARTING_TIME, Detector
 from ._endpoints import Endpoint
-from ._host.threads import real_sleep
+from ._host.tasks import Steps, Wait
 from ._owner import Owner
 
 #: The work has made a step, or has shown life.
@@ -74,6 +73,11 @@ class Plan:
     def name(self) -> str:
         return f"{self.group}/{self.node}"
 
+    @property
+    def load(self) -> int:
+        """Heartbeats per second, and at least one for each connection, which may have to reconnect that often."""
+        return max(1, len(self.endpoints)) * math.ceil(1 / self.interval)
+
 
 class Sender:
     def __init__(self, plan: Plan, commands: _socket.socket, owner: Owner) -> None:
@@ -89,7 +93,7 @@ class Sender:
         self._work = Watchdog(plan.pulse_timeout or math.inf, last_sign)
         self._loop = Watchdog(plan.interval if plan.watches_loop else math.inf, last_sign)
         self._was_stalled = plan.is_resumed
-        self._detectors = [Detector(endpoint, announcement, plan.interval, owner.log, self._start) for endpoint in plan.endpoints]
+        self._detectors = [Detector(endpoint, announcement, plan.interval, owner.log, self._start, shares_context=True) for endpoint in plan.endpoints]
         self._is_subscribed = False
         self._is_known = False
         self._unread = b""
@@ -98,31 +102,43 @@ class Sender:
         self._reason = ""
         self._is_stop = False
 
-    def run(self) -> None:
-        """Until the owner ends the node, or is gone."""
+    def live(self) -> Steps:
+        """Until the owner ends the node, or is gone. Call `close` afterwards, also after an exception."""
+        commands = self._commands.fileno()
+        if commands in (yield self._wait(time.monotonic() + _START_DELAY, commands)):
+            self._read_commands()
+        while not self._is_ending and self._owner.exists():
+            if commands in (yield self._wait(self._advance(), commands)):
+                self._read_commands()
+        if self._report is None:
+            return
+        yield from self._send_last(self._report)
+        yield from self._flush()
+        # A successor that started within the same second would have the same incarnation, and detectors would discard its frames.
+        if self._is_subscribed and 0 < (rest := self._plan.incarnation + 1 - time.time()) <= 2:
+            yield Wait([], time.monotonic() + rest)
+
+    def close(self) -> None:
         try:
-            self._live()
+            self._disconnect()
         finally:
             with contextlib.suppress(OSError):
                 self._commands.shutdown(_socket.SHUT_RDWR)  # tells the owner
 
-    def _live(self) -> None:
-        try:
-            if self._wait(time.monotonic() + _START_DELAY, self._commands.fileno()):
-                self._read_commands()
-            while not self._is_ending and self._owner.exists():
-                wake_up = self._advance()
-                if self._commands.fileno() in self._wait(wake_up, self._commands.fileno()):
-                    self._read_commands()
-            if self._report is not None:
-                self._send_last(self._report)
-        finally:
-            for detector in self._detectors:
-                detector.connection.close(0 if self._report is None else LINGER)
-            self._owner.note_subscribed(False)
-        # A successor that started within the same second would have the same incarnation, and detectors would discard its frames.
-        if self._report is not None and self._is_subscribed and 0 < (rest := self._plan.incarnation + 1 - time.time()) <= 2:
-            real_sleep(rest)
+    def _flush(self) -> Steps:
+        connections = [detector.connection for detector in self._detectors]
+        for connection in connections:
+            connection.finish(LINGER)
+        while any(connection.is_flushing for connection in connections):
+            yield self._wait(min(connection.wake_up for connection in connections))
+            for connection in connections:
+                connection.advance(time.monotonic())
+        self._disconnect()
+
+    def _disconnect(self) -> None:
+        for detector in self._detectors:
+            detector.connection.close()
+        self._owner.note_subscribed(False)
 
     def _advance(self) -> float:
         """Does what is due, and returns when to call it again."""
@@ -152,9 +168,9 @@ class Sender:
         self._was_stalled = is_stalled
         return is_stalled
 
-    def _wait(self, until: float, *descriptors: int) -> Sequence[object]:
+    def _wait(self, until: float, *descriptors: int) -> Wait:
         sources = [source for detector in self._detectors for source in detector.connection.sources]
-        return wait_for_input([*sources, *descriptors], until - time.monotonic())
+        return Wait([*sources, *descriptors], until)
 
     def _send(self, frame: bytes) -> None:
         for detector in self._detectors:
@@ -194,12 +210,12 @@ class Sender:
             return Report.LEAVING if any(detector.connection.is_connected for detector in self._detectors) else None
         return Report.LEAVING if ending is Ending.GOODBYE else None
 
-    def _send_last(self, report: Report) -> None:
+    def _send_last(self, report: Report) -> Steps:
         # A short life would be over before its connections are there. Heartbeats continue meanwhile.
         end = self._start + STARTING_TIME
         wake_up = self._advance()
         while time.monotonic() < end and any(detector.is_starting for detector in self._detectors):
-            self._wait(min(wake_up, end))
+            yield self._wait(min(wake_up, end))
             wake_up = self._advance()
         for frame in self._pacing.last_frames(report, self._reason, time.monotonic(), is_stop=self._is_stop):
             self._send(frame)

@@ -22,8 +22,8 @@ from typing import Any, Protocol
 
 import zmq
 
-from ._connection import wait_for_input
 from ._host.threads import real_ident, real_sleep, start_real_thread
+from ._host.waiting import wait_for_input
 
 #: Seconds after which a main thread that has not begun to handle the signal counts as stuck.
 _STUCK_TIME = 0.5
@@ -46,9 +46,9 @@ class Stoppable(Protocol):
 
 
 #: They say goodbye when this module handles the signal.
-_nodes: list[Stoppable] = []
+_nodes: dict[Stoppable, None] = {}
 #: They only need to know whether the signal has arrived.
-_observers: list[object] = []
+_observers: set[object] = set()
 #: The threads that block the signal while they fork.
 _forking: set[int] = set()
 _is_handling = False
@@ -62,7 +62,7 @@ _watcher: object | None = None
 
 def add(node: Stoppable) -> None:
     global _python_handler
-    _nodes.append(node)
+    _nodes[node] = None
     # A C library, or the program's own use of faulthandler, sets a handler that Python does not know.
     if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL and not _c_handler():
         with contextlib.suppress(ValueError):  # only the main thread can set a handler
@@ -77,7 +77,7 @@ def observe(node: object) -> None:
     with contextlib.suppress(OSError):
         while not _observers and has_arrived():
             _sockets(is_own=False)[0].recv(65_536)
-    _observers.append(node)
+    _observers.add(node)
     _begin_watching()
 
 
@@ -90,9 +90,8 @@ def has_arrived() -> bool:
 
 
 def remove(node: Stoppable) -> None:
-    for nodes in _nodes, _observers:
-        if node in nodes:
-            nodes.remove(node)
+    _nodes.pop(node, None)
+    _observers.discard(node)
     if not _nodes:
         _restore()
 

@@ -8,13 +8,14 @@ from collections.abc import Sequence
 import zmq
 
 from .._client import answer_in
-from .._connection import Connection, Socket
+from .._connection import Connection
 from .._core.member import Member, MemberChange, ViewChange
 from .._core.membership import Membership
 from .._core.messages import MAX_SIZE, JSONObject
 from .._endpoints import Endpoint
 from .._errors import Refused
-from .._runner import logger
+from .._host.waiting import Socket
+from .._log import logger
 from .stream import MAX_WAIT
 
 _TIMEOUT = 3.0  # s; a detector answers at least once a second
@@ -42,7 +43,7 @@ class MemberSubscriber:
 
     @property
     def sources(self) -> list[Socket]:
-        return self._connection.sources
+        return self._connection.sockets
 
     @property
     def seconds_to_wait(self) -> float:
@@ -69,7 +70,7 @@ class MemberSubscriber:
         self.stale = "The loop has ended."
 
     def _new_connection(self) -> Connection:
-        return Connection(self._detectors[0], zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)])
+        return Connection(self._detectors[0], zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)], is_unattended=True)
 
     def _exchange(self, now: float) -> None:
         connection = self._connection
@@ -88,7 +89,7 @@ class MemberSubscriber:
             self._fail(f"no answer from {connection.endpoint.address}: {connection.problem}", now)
         elif now >= self._deadline:
             self._fail(connection.describe_silence(_TIMEOUT), now)
-        elif connection.sources:  # the name is looked up by now, which has its own time limit
+        elif connection.sockets:  # the name is looked up by now, which has its own time limit
             self._deadline = min(self._deadline, now + _TIMEOUT)
 
     def _receive(self, reply: bytes, now: float) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
-from .._connection import Socket, has_input, wait_in_program
+from .._host.waiting import Socket, has_input, wait_in_program
 
 if TYPE_CHECKING:
     if sys.version_info >= (3, 11):

@@ -6,12 +6,13 @@ from typing import NamedTuple
 
 import zmq
 
-from .._connection import Connection, Socket
+from .._connection import Connection
 from .._core.event import Event
 from .._core.feed import SILENCE_TIMEOUT, Feed, Silence
 from .._core.messages import BEACON_TOPIC, MAX_SIZE
 from .._endpoints import Endpoint
-from .._runner import logger
+from .._host.waiting import Socket
+from .._log import logger
 from .cursor_file import CursorFile
 from .stream import MAX_WAIT
 
@@ -39,7 +40,7 @@ class Subscriber:
 
     @property
     def sources(self) -> list[Socket]:
-        return self._events.sources + self._control.sources
+        return self._events.sockets + self._control.sockets
 
     @property
     def seconds_to_wait(self) -> float:
@@ -74,8 +75,8 @@ class Subscriber:
 
     def _connect(self, now: float) -> None:
         topics = [(zmq.SUBSCRIBE, topic.encode()) for topic in (self._feed.prefix, BEACON_TOPIC)]
-        self._events = Connection(self._detectors[0].events, zmq.SUB, [(zmq.MAXMSGSIZE, MAX_SIZE), (zmq.RCVHWM, 10_000), *topics])
-        self._control = Connection(self._detectors[0].control, zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)])
+        self._events = Connection(self._detectors[0].events, zmq.SUB, [(zmq.MAXMSGSIZE, MAX_SIZE), (zmq.RCVHWM, 10_000), *topics], is_unattended=True)
+        self._control = Connection(self._detectors[0].control, zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)], is_unattended=True)
         self._connect_by = now + _TIME_TO_CONNECT
         for connection in (self._events, self._control):
             connection.advance(now)

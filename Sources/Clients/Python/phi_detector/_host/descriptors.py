@@ -34,7 +34,10 @@ def is_connection(descriptor: int, address: bytes) -> bool:
             peer = connection.getpeername()
     except OSError:
         return False
-    return address.endswith(b":%d" % peer[1]) if isinstance(peer, tuple) else address.endswith(os.fsencode(peer).rpartition(b"/")[2] or b"/")
+    if isinstance(peer, tuple):
+        return address.endswith(b":%d" % peer[1])
+    name = os.fsencode(peer).removeprefix(b"\0")  # an abstract name begins with that byte
+    return address.endswith(name.rpartition(b"/")[2] or b"/")
 
 
 class Uninherited:

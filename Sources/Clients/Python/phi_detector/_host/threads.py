@@ -3,6 +3,7 @@
 Heartbeats need a real thread, because libzmq waits without letting other green threads run. The program may patch the standard library
 at any time, so that thread uses only what this module gives it, and the C module _socket, which no one patches.
 """
+import importlib
 import signal
 import sys
 import time
@@ -25,6 +26,9 @@ real_sleep: Callable[[float], None] = original("time", "sleep")
 _start_new_thread = original("_thread", "start_new_thread")
 #: The identity of the real thread that calls it.
 real_ident: Callable[[], int] = original("_thread", "get_ident")
+#: The function of the module signal turns each number into a member of an enum, which would take half of the start of a node.
+_set_mask = importlib.import_module("_signal").pthread_sigmask
+_SIGNALS_OF_THE_PROGRAM = signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT}
 
 
 def is_green() -> bool:
@@ -35,15 +39,14 @@ def is_green() -> bool:
 def start_real_thread(work: Callable[[], None]) -> None:
     """The thread does not keep the process from ending, and receives none of its signals."""
     # The thread inherits the mask. If it blocked signals itself, it could catch one first, while the main thread runs on unaware.
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    mask = _set_mask(signal.SIG_BLOCK, ())
     try:
         leave_signals_to_the_program()
         _start_new_thread(work, ())
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        _set_mask(signal.SIG_SETMASK, mask)
 
 
 def leave_signals_to_the_program() -> None:
     """A signal that this thread received would not interrupt a call in which the main thread waits. It concerns all green threads too."""
-    faults = {signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT}
-    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - faults)
+    _set_mask(signal.SIG_BLOCK, _SIGNALS_OF_THE_PROGRAM)
