@@ -28,6 +28,8 @@ _LABELS = b"labels "
 _CLEANUP_TIME = 5.0  # s
 #: Seconds before the first connection. A node that is made only to decorate a function is withdrawn in this time.
 _START_DELAY = 0.05
+#: A heartbeat that passes through a gate takes several times as many system calls.
+_LOAD_WITH_KEYS = 4
 
 
 class Ending(enum.Enum):
@@ -76,7 +78,8 @@ class Plan:
     @property
     def load(self) -> int:
         """Heartbeats per second, and at least one for each connection, which may have to reconnect that often."""
-        return max(1, len(self.endpoints)) * math.ceil(1 / self.interval)
+        connections = sum(_LOAD_WITH_KEYS if endpoint.secret_key else 1 for endpoint in self.endpoints)
+        return max(1, connections) * math.ceil(1 / self.interval)
 
 
 class Sender:
