@@ -24,17 +24,19 @@ from support import BOUND, changes, needs, read, verdicts
 GREETING = b"\xff" + bytes(8) + b"\x7f\3\1" + b"CURVE".ljust(52, b"\0")
 HELLO_SIZE = 202
 WELCOME = b"\4\xa8\7WELCOME" + bytes(160)
+SODIUM = ctypes.util.find_library("sodium")
 CAUSE = "skips the part of the handshake that proves its key"
 #: For each kind of connection: the socket type of its server, and a program that prints why it has no detector.
+#: The programs try again, since they may give up before a slow server has answered.
 CLIENTS = {
-    "node": ("SUB", "phi.heartbeat('lab', 'n', to=false).leave()"),
-    "child": ("SUB", "phi.Node('lab', 'n', to=false, process=True).leave()"),
-    "job": ("SUB", "with phi.job('lab', 'n', every=60, to=false): pass"),
-    "revoked-goodbye": ("SUB", "phi.heartbeat('lab', 'n', to=false).leave(); 1 / 0"),
-    "request": ("ROUTER", "for _ in range(60):\n  try: phi.Client(false, timeout=1).status()\n  except phi.NoAnswer as error: print(error)"),
-    "events": ("PUB", "for _ in phi.events(endpoint=false, control=closed): pass"),
+    "node": ("SUB", "while True: phi.heartbeat('lab', 'n', to=false).leave()"),
+    "child": ("SUB", "while True: phi.Node('lab', 'n', to=false, process=True).leave()"),
+    "job": ("SUB", "while True:\n  with phi.job('lab', 'n', every=60, to=false): pass"),
+    "revoked-goodbye": ("SUB", "phi._sender.STARTING_TIME = phi._detectors.STARTING_TIME = 60; phi.heartbeat('lab', 'n', to=false).leave(); 1 / 0"),
+    "request": ("ROUTER", "while True:\n  try: phi.Client(false, timeout=1).status()\n  except phi.NoAnswer as error: print(error)"),
+    "events": ("PUB", "while True:\n  with phi.events(endpoint=false, control=closed) as feed: feed.get()"),
     "missed-events": ("ROUTER", "for _ in phi.events(endpoint=closed, control=false): pass"),
-    "members": ("ROUTER", "for _ in phi.members(control=false): pass"),
+    "members": ("ROUTER", "while True:\n  with phi.members(control=false) as view: view.get(timeout=1)"),
 }
 
 
@@ -50,16 +52,17 @@ def address_of(server):
 
 
 def answer_to_ready(listener, kind):
-    """Answers HELLO with READY under a key of zeros. The result is empty if the client closes the connection without another byte."""
-    if not (library := ctypes.util.find_library("sodium")):
+    """Answers HELLO with READY under a key of zeros. The result is empty if the client then closes, and None if it has given up before."""
+    if not SODIUM:
         pytest.skip("needs libsodium")
     nonce, properties = bytes(7) + b"\1", b"\x0bSocket-Type" + len(kind).to_bytes(4, "big") + kind.encode()
     box = ctypes.create_string_buffer(len(properties) + 16)
-    ctypes.CDLL(library).crypto_box_easy_afternm(box, properties, ctypes.c_uint64(len(properties)), b"CurveZMQREADY---" + nonce, bytes(32))
+    ctypes.CDLL(SODIUM).crypto_box_easy_afternm(box, properties, ctypes.c_uint64(len(properties)), b"CurveZMQREADY---" + nonce, bytes(32))
     with listener.accept()[0] as client, client.makefile("rb") as reader:
         client.settimeout(BOUND)
         client.sendall(GREETING)
-        assert b"HELLO" in reader.read(len(GREETING) + HELLO_SIZE)
+        if b"HELLO" not in reader.read(len(GREETING) + HELLO_SIZE):
+            return None
         client.sendall(bytes([4, 14 + len(box)]) + b"\5READY" + nonce + box.raw)
         return reader.read1()
 
@@ -103,9 +106,10 @@ def test_no_client_talks_to_a_server_that_skips_its_proof(listener, tmp_path, na
             ready = select.select([listener, program.stdout], [], [], max(0, end - time.monotonic()))[0]
             assert time.monotonic() < end, output
             if listener in ready:
-                with contextlib.suppress(ConnectionResetError):  # a client may give up at any time
-                    assert answer_to_ready(listener, kind) == b""
-                    refusals += 1
+                with contextlib.suppress(ConnectionError):  # a client may give up at any time
+                    answer = answer_to_ready(listener, kind)
+                    assert not answer
+                    refusals += answer is not None
             else:
                 output += (more := os.read(program.stdout.fileno(), 4096))
                 assert more, output
