@@ -30,6 +30,8 @@ _CLEANUP_TIME = 5.0  # s
 _START_DELAY = 0.05
 #: A heartbeat that passes through a gate takes several times as many system calls.
 _LOAD_WITH_KEYS = 4
+#: Seconds between the first heartbeat and the report of it. On a busy machine, libzmq's thread then has its turn before the report.
+_REPORT_DELAY = 0.05
 
 
 class Ending(enum.Enum):
@@ -99,6 +101,7 @@ class Sender:
         self._detectors = [Detector(endpoint, announcement, plan.interval, owner.log, self._start, shares_context=True) for endpoint in plan.endpoints]
         self._is_subscribed = False
         self._is_known = False
+        self._report_known_at = math.inf
         self._unread = b""
         self._is_ending = False
         self._report: Report | None = None
@@ -154,13 +157,16 @@ class Sender:
             self._send(frame)
             if not self._is_known and any(detector.prefixes for detector in self._detectors):
                 self._is_known = True
-                self._owner.note_known()
+                self._report_known_at = time.monotonic() + _REPORT_DELAY
         elif frame:
             self._pacing.note_unsent()
+        if now >= self._report_known_at:
+            self._report_known_at = math.inf
+            self._owner.note_known()
         if self._is_subscribed != any(detector.prefixes for detector in self._detectors):
             self._is_subscribed = not self._is_subscribed
             self._owner.note_subscribed(self._is_subscribed)
-        return min(now + self._owner.check_interval, self._pacing.wake_up(now), *(detector.wake_up for detector in self._detectors))
+        return min(now + self._owner.check_interval, self._pacing.wake_up(now), self._report_known_at, *(detector.wake_up for detector in self._detectors))
 
     def _is_stalled(self, now: float) -> bool:
         """Whether a watchdog has expired. It logs when that begins."""
