@@ -19,16 +19,23 @@ struct BlockCosts: Sendable {
         self.windows = windows
         self.detector = detector
         self.parameters = parameters
-        let all = plan.blocks.indices.flatMap { block in
-            passes.flatMap { pass in
-                let width = pass.count / plan.blocks.count
-                return pass[block * width..<(block + 1) * width]
+        mistakes = Array(repeating: 0, count: plan.blocks.count * parameters.count)
+        timeouts = Array(repeating: 0, count: mistakes.count)
+        var first = 0  // of the parameters of a pass
+        for pass in passes where !pass.isEmpty {
+            let width = pass.count / plan.blocks.count
+            for block in plan.blocks.indices {
+                for offset in 0..<width {
+                    let cost = pass[block * width + offset]
+                    let index = block * parameters.count + first + offset
+                    // Counts late heartbeats (`MistakeRule.Punctuality`). A detector that suspects always makes only one mistake,
+                    // and must not look like a good one.
+                    mistakes[index] = Int32(clamping: cost.late)
+                    timeouts[index] = Float(cost.timeouts)
+                }
             }
+            first += width
         }
-        // Counts late heartbeats (`MistakeRule.Punctuality`). A detector that suspects always makes only one mistake, and
-        // must not look like a good one.
-        mistakes = all.map { Int32(clamping: $0.late) }
-        timeouts = all.map { Float($0.timeouts) }
     }
 
     /// The curve of the detector if block *i* occurred `times[i]` times.
@@ -36,11 +43,9 @@ struct BlockCosts: Sendable {
         var sums = [Double](repeating: 0, count: parameters.count)
         var counts = [Int](repeating: 0, count: parameters.count)
         for (block, times) in times.enumerated() where times > 0 {
-            let first = block * parameters.count
-            for parameter in parameters.indices {
-                sums[parameter] += Double(times) * Double(timeouts[first + parameter])
-                counts[parameter] += times * Int(mistakes[first + parameter])
-            }
+            let row = block * parameters.count..<(block + 1) * parameters.count
+            Self.add(timeouts.span.extracting(row), to: &sums) { $0 + Double(times) * Double($1) }
+            Self.add(mistakes.span.extracting(row), to: &counts) { $0 &+ times &* Int($1) }
         }
         let heartbeats = Double(max(1, plan.heartbeats(counting: times)))
         return ParetoCurve(
@@ -51,5 +56,14 @@ struct BlockCosts: Sendable {
                     rate: Double(counts[parameter]) / heartbeats, timeout: sums[parameter] / heartbeats,
                     window: windows.isEmpty ? nil : windows[parameter])
             })
+    }
+
+    /// A bootstrap does this for each block of each draw. Without checks of indices, the compiler uses vector instructions.
+    @inline(always) private static func add<Cost, Sum>(
+        _ row: Span<Cost>, to sums: inout [Sum], by add: (Sum, Cost) -> Sum
+    ) {
+        precondition(row.count == sums.count)
+        var sums = sums.mutableSpan
+        for index in row.indices { sums[unchecked: index] = add(sums[unchecked: index], row[unchecked: index]) }
     }
 }

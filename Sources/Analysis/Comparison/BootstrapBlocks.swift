@@ -29,6 +29,10 @@ package struct BootstrapBlocks: Sendable {
     /// - Parameter warmUp: Number of arrivals of each node that are not judged.
     package init(_ trace: RecordedArrivals, warmUp: Int = DetectorComparison.warmUp) {
         let judged = trace.nodes.map { max(0, $0.arrivals - warmUp) }
+        guard judged.contains(where: { $0 > 0 }) else {
+            blockOfHeartbeat = trace.heartbeats.map { _ in nil }
+            return
+        }
         let layouts =
             judged.count >= Self.minNodes ? layNodes(judged.count) : layOutRuns(judged)
         var arrivals = [Int](repeating: 0, count: judged.count)

@@ -21,7 +21,8 @@ package struct ParetoCurve: Hashable, Sendable, Encodable {
     ///
     /// Points with a timeout of 0 are ignored. Such a detector suspects always, and makes one mistake that never ends.
     package func strictTimeout(atRate rate: Double) -> Double? {
-        points.filter { $0.rate <= rate && $0.timeout > 0 }.map(\.timeout).min()
+        points.indices.lazy.filter { points[$0].rate <= rate && points[$0].timeout > 0 }.map { points[$0].timeout }
+            .min()
     }
 
     /// The shortest timeout at this rate, with the points joined by straight lines in logarithms. This treats the

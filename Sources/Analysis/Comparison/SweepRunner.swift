@@ -1,13 +1,9 @@
 import PhiAccrual
 
 /// Runs one detector after another over a recording: with the usual values of its parameter, and with values between them.
+///
+/// All values that are wanted at one time for a window of a detector share one pass.
 struct SweepRunner {
-    /// The results of a `PolicySweep`.
-    struct Outcome {
-        var costs: [SweepCost]
-        var samples: Int
-        var phis: [Double]
-    }
     /// One value of a parameter.
     private struct Trial {
         let window: Int?
@@ -20,7 +16,12 @@ struct SweepRunner {
     }
 
     let plan: BootstrapBlocks
-    private let trace: RecordedArrivals
+    /// The number of heartbeats that models have learned from, in all passes together.
+    private(set) var learnedHeartbeats = 0
+    /// For the adaptive detector, whose nodes learn from each other.
+    private let inOrderOfTime: SweepTrace
+    /// For the baselines.
+    private let nodeByNode: SweepTrace
     private let interval: Double
     private let onProgress: (Double) -> Void
     /// By detector, in the order of their windows and places.
@@ -34,16 +35,19 @@ struct SweepRunner {
 
     init(trace: RecordedArrivals, _ entries: [DetectorRegistry.Entry], onProgress: @escaping (Double) -> Void) {
         let interval = trace.medianInterval
-        self.trace = trace
         self.interval = interval
         self.onProgress = onProgress
         plan = BootstrapBlocks(trace)
-        usualPasses = entries.reduce(0) { $0 + $1.windows.count * ($1.sweep(interval: interval)?.passes.count ?? 0) }
+        inOrderOfTime = SweepTrace(trace, judgedBy: plan)
+        nodeByNode = inOrderOfTime.forSeparateNodes
+        usualPasses = entries.reduce(0) { $0 + $1.windows.count }
     }
 
     /// Tries the usual values.
-    @discardableResult mutating func run(_ entry: DetectorRegistry.Entry, recordingPhi: Bool = false) -> [Outcome] {
-        entry.windows.flatMap { run(entry, window: $0, at: nil, recordingPhi: recordingPhi) }
+    @discardableResult mutating func run(_ entry: DetectorRegistry.Entry, recordingPhi: Bool = false)
+        -> [ParameterSweep.Outcome]
+    {
+        entry.windows.map { run(entry, window: $0, at: nil, recordingPhi: recordingPhi) }
     }
 
     /// Halves the steps of the parameter at which the detector reaches each rate. A line between two points would not do: for a
@@ -84,38 +88,25 @@ struct SweepRunner {
     }
 
     private mutating func run(_ entry: DetectorRegistry.Entry, window: Int?, at places: [Double]?, recordingPhi: Bool)
-        -> [Outcome]
+        -> ParameterSweep.Outcome
     {
         guard let sweep = entry.sweep(interval: interval, window: window, at: places) else {
             preconditionFailure("\(entry.name) has no parameter to compare by")
         }
-        var outcomes: [Outcome] = []
-        var costs: [[SweepCost]] = []
-        for (spec, policies) in sweep.passes {
-            let outcome = pass(of: spec.parameters, under: policies, recordingPhi: recordingPhi)
-            outcomes.append(outcome)
-            costs += policies.indices.map { policy in
-                plan.blocks.indices.map { outcome.costs[$0 * policies.count + policy] }
-            }
-            if places == nil { passes += 1 }
-            onProgress(min(1, Double(passes) / Double(usualPasses)))
-        }
-        let new = zip(sweep.labels, costs).enumerated().map { index, each in
-            Trial(
-                window: window, place: places?[index] ?? Double(index), label: each.0, costs: each.1,
-                sum: each.1.reduce(into: SweepCost(), +=))
+        let trace = entry.spec.isAdaptive ? inOrderOfTime : nodeByNode
+        let outcome = sweep.run(over: trace, recordingPhi: recordingPhi)
+        learnedHeartbeats += trace.heartbeats.count
+        if places == nil { passes += 1 }
+        onProgress(min(1, Double(passes) / Double(usualPasses)))
+        let new = sweep.values.enumerated().map { index, value in
+            let costs = plan.blocks.indices.map { outcome.costs[$0 * sweep.values.count + index] }
+            return Trial(
+                window: window, place: places?[index] ?? Double(index), label: value.label, costs: costs,
+                sum: costs.reduce(into: SweepCost(), +=))
         }
         trials[entry.name] = ((trials[entry.name] ?? []) + new).sorted {
             ($0.window ?? 0, $0.place) < ($1.window ?? 0, $1.place)
         }
-        return outcomes
-    }
-
-    /// One pass over the recording, under one or more policies.
-    private func pass<Parameters: DetectorParameters>(
-        of parameters: Parameters, under policies: [Policy], recordingPhi: Bool
-    ) -> Outcome {
-        let sweep = trace.sweep(plan, Parameters.Model.self, parameters, policies, recordingPhi: recordingPhi)
-        return Outcome(costs: sweep.costs, samples: sweep.samples, phis: sweep.phis)
+        return outcome
     }
 }

@@ -10,6 +10,12 @@ extension ComparisonResults {
 
     /// What was compared, and how Phi's timeout differs from that of the best other detector at an equal rate of false suspicions.
     package var conclusion: [String] {
+        guard traces.contains(where: { $0.samples > 0 }) else {
+            return [
+                "No heartbeat can be judged, because the comparison leaves out outages and the first "
+                    + "\(DetectorComparison.warmUp) heartbeats of each node. 'phi replay' judges those too."
+            ]
+        }
         var sentences = [
             "Phi's adaptive detector was compared with \(Self.baselineNames.count) others on \(counted(traces.count, "trace")).",
             coverage,

@@ -114,13 +114,27 @@ package struct PolicySweep<Model: ArrivalModel>: Sendable {
         let count = pass.nodeCount
         let rules = rules  // a span of the property would prevent changes to `group`
         var models = Array(repeating: model, count: count)
+        var isHeard = [Bool](repeating: false, count: count)
         // For each node and rule, at index node · rules + rule.
         var levelStates = (0..<count).flatMap { _ in rules.map(Model.levelState(of:)) }
-        var timeouts = [Nanoseconds?](repeating: nil, count: count * rules.count)
         var judges = [MistakeRule](repeating: MistakeRule(), count: count * rules.count)
+        // The costs of heartbeats that are not evaluated go to a further block, which is then dropped.
+        let unjudged = costs.count
+        costs += repeatElement(SweepCost(), count: rules.count)
+        defer { costs.removeLast(rules.count) }
         for (heartbeat, block) in zip(pass.heartbeats, pass.blocks) {
             let node = heartbeat.node
             let levels = node * rules.count..<(node + 1) * rules.count
+            if exchange(&isHeard[node], with: true) {
+                let first = block.map { Int($0) * rules.count } ?? unjudged
+                costs.withMutableSpan(first..<first + rules.count) { costs in
+                    judges.withMutableSpan(levels) { judges in
+                        Self.judge(
+                            heartbeat.arrival?.gap, by: &models[node], rules.span, levelStates.span.extracting(levels),
+                            &judges, adding: &costs, unit: pass.unit)
+                    }
+                }
+            }
             if var arrival = heartbeat.arrival {
                 arrival.announcedInterval = TimeSpan(wholeNanoseconds: pass.announcedInterval)
                 if block != nil {
@@ -136,23 +150,29 @@ package struct PolicySweep<Model: ArrivalModel>: Sendable {
                 models[node].updateLevels(
                     rules.span, &own, after: heartbeat.arrival, timestampUncertainty: 0, in: &group)
             }
-            for (index, level) in levels.enumerated() {
-                // Times are relative to the node's last arrival.
-                if let arrival = heartbeat.arrival, let deadline = timeouts[level] {
-                    let punctuality = judges[level].receive(at: arrival.gap, after: 0, deadline: deadline)
-                    if let block {
-                        let cost = Int(block) * rules.count + index
-                        costs[cost].deadlines += 1
-                        costs[cost].timeouts +=
-                            Double(MistakeRule.suspicionStart(deadline: deadline, last: 0)) / pass.unit
-                        if punctuality.isLate { costs[cost].late += 1 }
-                        if punctuality == .mistake { costs[cost].mistakes += 1 }
-                    }
-                }
-                let timeout = models[node].timeout(under: rules[index], in: levelStates[level])
-                timeouts[level] = timeout
-                judges[level].setDeadline(timeout, at: 0)
-            }
+        }
+    }
+
+    /// Judges the silence since a node's last heartbeat under each rule. A comparison spends most of its time in this loop.
+    /// - Parameters:
+    ///   - gap: Nil if the silence is no gap, because the node has begun anew.
+    ///   - model: It has not learned the gap yet. It is not changed: `inout` saves a copy.
+    @inline(never) private static func judge(
+        _ gap: Nanoseconds?, by model: inout Model, _ rules: Span<Model.LevelRule>,
+        _ levelStates: Span<Model.LevelState>, _ judges: inout MutableSpan<MistakeRule>,
+        adding costs: inout MutableSpan<SweepCost>, unit: Double
+    ) {
+        precondition(levelStates.count == rules.count && judges.count == rules.count && costs.count == rules.count)
+        for rule in rules.indices {
+            // Times are relative to the node's last arrival.
+            let deadline = model.timeout(under: rules[unchecked: rule], in: levelStates[unchecked: rule])
+            judges[unchecked: rule].setDeadline(deadline, at: 0)
+            guard let gap, let deadline else { continue }
+            let punctuality = judges[unchecked: rule].receive(at: gap, after: 0, deadline: deadline)
+            costs[unchecked: rule].deadlines &+= 1
+            costs[unchecked: rule].timeouts += Double(MistakeRule.suspicionStart(deadline: deadline, last: 0)) / unit
+            if punctuality.isLate { costs[unchecked: rule].late &+= 1 }
+            if punctuality == .mistake { costs[unchecked: rule].mistakes &+= 1 }
         }
     }
 }

@@ -27,7 +27,9 @@ extension BaselineModel {
         timestampUncertainty: Nanoseconds, in group: inout NoGroupState
     ) {}
 
-    package func timeout(under rule: LevelRule, in levelState: NoLevelState) -> Nanoseconds? { timeout(under: rule) }
+    @inline(always) package func timeout(under rule: LevelRule, in levelState: NoLevelState) -> Nanoseconds? {
+        timeout(under: rule)
+    }
     package static func basis(of levelState: NoLevelState) -> TimeoutBasis { .rule }
     package func limits(ofLevel level: Int, under rules: Span<LevelRule>, in levelState: NoLevelState)
         -> TimeoutLimits
@@ -40,6 +42,20 @@ extension BaselineModel {
     { nil }
     package func isPhiSurelyBelowOne(after silence: Nanoseconds) -> Bool { false }
     package var latenessOfLast: Nanoseconds { 0 }
+}
+
+/// A baseline that follows no policy, and has a parameter that changes its timeout but not what it learns.
+///
+/// So one model can answer for many values of that parameter, and a comparison learns a trace once for all of them. Each value
+/// is a rule. The rule nil stands for the value with which the model was made.
+package protocol TunableBaseline: BaselineModel where LevelRule == Tuned? {
+    associatedtype Tuned: Sendable
+    /// The value of that parameter.
+    static func tuned(in parameters: Parameters) -> Tuned
+}
+
+extension TunableBaseline {
+    package static func levelRule(for policy: Policy) -> Tuned? { nil }
 }
 
 /// The group state of a model whose nodes share no statistics.

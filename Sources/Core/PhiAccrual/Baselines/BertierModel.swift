@@ -19,7 +19,7 @@ import PhiBinaryCoding
 /// Source: Bertier, Marin and Sens, “Implementation and performance evaluation of an adaptable failure detector”, DSN
 /// 2002, basic layer; “Performance analysis of a hierarchical failure detector”, DSN 2003. γ, β and φ as in Jacobson,
 /// “Congestion avoidance and control”, SIGCOMM 1988.
-package struct BertierModel: BaselineModel {
+package struct BertierModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// n: number of arrivals in the window.
         package var window = 1000
@@ -58,7 +58,7 @@ package struct BertierModel: BaselineModel {
         self.parameters = parameters
         expected = ExpectedArrival(window: parameters.window, interval: parameters.interval)
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Double { parameters.phi }
 
     /// The averages stay: they describe the network, and a restart of the node does not change it.
     package mutating func begin(announcedInterval: Nanoseconds) { expected.begin(announcedInterval: announcedInterval) }
@@ -73,9 +73,9 @@ package struct BertierModel: BaselineModel {
         expected.observe(arrival)
     }
 
-    package func timeout(under rule: Void) -> Nanoseconds? {
-        let margin = parameters.beta * delay + parameters.phi * deviation
-        return expected.timeout.map { Int64(saturating: ($0 + margin).rounded(.up)) }
+    @inline(always) package func timeout(under rule: Double?) -> Nanoseconds? {
+        let margin = parameters.beta * delay + (rule ?? parameters.phi) * deviation
+        return expected.timeout.map { Int64(saturatingRoundedUp: $0 + margin) }
     }
     package func phi(after silence: Nanoseconds) -> Double? { nil }
     package var expectedGap: Nanoseconds? { expected.timeout.map { Int64(saturating: $0) } }

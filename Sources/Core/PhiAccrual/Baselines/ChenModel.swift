@@ -12,7 +12,7 @@ import PhiBinaryCoding
 ///
 /// Source: Chen, Toueg and Aguilera, “On the quality of service of failure detectors”, IEEE Transactions on Computers
 /// 51(5), 2002, algorithm NFD-E in the part on unsynchronised clocks; their simulations use the last 32 heartbeats.
-package struct ChenModel: BaselineModel {
+package struct ChenModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// n: number of arrivals in the window.
         package var window = 32
@@ -41,15 +41,15 @@ package struct ChenModel: BaselineModel {
     package init(_ parameters: Parameters) {
         precondition(parameters.areAllowed, "\(parameters)")
         expected = ExpectedArrival(window: parameters.window, interval: parameters.interval)
-        alpha = Double(parameters.alpha.nanoseconds)
+        alpha = Self.tuned(in: parameters)
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Double { Double(parameters.alpha.nanoseconds) }
 
     package mutating func begin(announcedInterval: Nanoseconds) { expected.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { expected.observe(arrival) }
 
-    package func timeout(under rule: Void) -> Nanoseconds? {
-        expected.timeout.map { Int64(saturating: ($0 + alpha).rounded(.up)) }
+    @inline(always) package func timeout(under rule: Double?) -> Nanoseconds? {
+        expected.timeout.map { Int64(saturatingRoundedUp: $0 + (rule ?? alpha)) }
     }
     package func phi(after silence: Nanoseconds) -> Double? { nil }
     package var expectedGap: Nanoseconds? { expected.timeout.map { Int64(saturating: $0) } }

@@ -53,7 +53,7 @@ package enum DetectorRegistry {
     }
 
     package static let adaptive = Entry(AdaptiveModel.Parameters(), windows: [nil]) { _, _, _ in
-        .policies(.adaptive(), .price, prices)
+        .policies(AdaptiveModel.Parameters(), .price, prices)
     }
 
     /// In sweeps, the baselines have the settings that their authors recommend. Exceptions are floors and pauses that
@@ -61,7 +61,7 @@ package enum DetectorRegistry {
     package static let all: [Entry] = [
         adaptive,
         Entry(NormalModel.Parameters(), place: 1) { _, window, grid in
-            .policies(DetectorSpec(NormalModel.Parameters(window: window, floor: 0)), .phi, grid.phis)
+            .policies(NormalModel.Parameters(window: window, floor: 0), .phi, grid.phis)
         },
         Entry(FixedModel.Parameters(), place: 0, windows: [nil]) { interval, _, grid in
             .varying(grid.geometric(0.9, 500, 60)) { (parameters: inout FixedModel.Parameters, multiple) in
@@ -81,7 +81,7 @@ package enum DetectorRegistry {
             parameters.firstHeartbeatEstimate = .parameter(interval)
             parameters.maxSampleSize = window
             parameters.learnsEveryGap = true
-            return .policies(DetectorSpec(parameters), .phi, grid.phis)
+            return .policies(parameters, .phi, grid.phis)
         },
         Entry(
             ExponentialModel.Parameters(),
@@ -94,7 +94,7 @@ package enum DetectorRegistry {
             parameters.samplingWindowSize = window
             parameters.initialInterval = .parameter(interval)
             parameters.maxInterval = .parameter(1000 * interval)
-            return .policies(DetectorSpec(parameters), .phi, grid.geometric(0.3, 200, 60))
+            return .policies(parameters, .phi, grid.geometric(0.3, 200, 60))
         },
         Entry(ChenModel.Parameters(), place: 4) { interval, window, grid in
             .varying(grid.multiples) { (parameters: inout ChenModel.Parameters, multiple) in
@@ -163,11 +163,8 @@ package enum DetectorRegistry {
         _: Parameters.Type = Parameters.self, interval: Double
     ) -> Parameters {
         for entry in all where entry.name == Parameters.detectorName {
-            if case .policies(let spec, _, _) = entry.sweep(interval: interval),
-                let own = spec.parameters as? Parameters
-            {
-                return own
-            }
+            guard entry.spec.usesPolicy, let value = entry.sweep(interval: interval)?.values.first else { continue }
+            if let own = value.spec.parameters as? Parameters { return own }
         }
         return Parameters()
     }
@@ -197,51 +194,6 @@ private struct ParameterGrid {
     var shares: [(Double, Double)] {
         (places ?? (0..<60).map(Double.init)).map {
             $0 < 30 ? (1 - 0.1 * pow(0.001 / 0.1, $0 / 29), 1) : (1, pow(0.02, ($0 - 30) / 29))
-        }
-    }
-}
-
-/// The values of a detector's one free parameter that a comparison tries, from the shortest timeout to the longest.
-package enum ParameterSweep: Sendable {
-    /// Policies: one pass over a trace evaluates all of them.
-    case policies(DetectorSpec, PolicyParameter, [Double])
-    /// The detector's own parameters: each value needs a pass.
-    case parameters([DetectorSpec])
-
-    package enum PolicyParameter: String, Sendable {
-        case phi, price
-
-        func policy(_ value: Double) -> Policy {
-            switch self {
-            case .phi: .phi(value)
-            case .price: .price(value)
-            }
-        }
-    }
-
-    static func varying<Parameters: DetectorParameters, Value>(
-        _ values: [Value], _ set: (inout Parameters, Value) -> Void
-    ) -> ParameterSweep {
-        .parameters(
-            values.map { value in
-                var parameters = Parameters()
-                set(&parameters, value)
-                return DetectorSpec(parameters)
-            })
-    }
-
-    /// The values in the notation of the command line.
-    package var labels: [String] {
-        switch self {
-        case .policies(_, let parameter, let values): values.map { "\(parameter.rawValue)=\($0)" }
-        case .parameters(let specs): specs.map(\.description)
-        }
-    }
-    /// The passes over a trace, each with its policies. A detector that follows no policy ignores its own.
-    package var passes: [(spec: DetectorSpec, policies: [Policy])] {
-        switch self {
-        case .policies(let spec, let parameter, let values): [(spec, values.map(parameter.policy))]
-        case .parameters(let specs): specs.map { ($0, [.phi(8)]) }
         }
     }
 }

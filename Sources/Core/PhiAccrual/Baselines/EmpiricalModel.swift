@@ -17,7 +17,7 @@ import PhiCMath
 /// Source: Satzger, Pietzowski, Trumler and Ungerer, “A new adaptive accrual failure detector for dependable
 /// distributed systems”, SAC 2007; the scaling factor as in aholstenson/adaptive-accrual-failure-detector
 /// (`src/index.ts`), which follows that paper with 1,000 gaps and 0.9.
-package struct EmpiricalModel: BaselineModel {
+package struct EmpiricalModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// Number of gaps in the window.
         package var window = 1000
@@ -51,7 +51,9 @@ package struct EmpiricalModel: BaselineModel {
         threshold = parameters.threshold
         factor = parameters.scalingFactor
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> (threshold: Double, factor: Double) {
+        (parameters.threshold, parameters.scalingFactor)
+    }
 
     package mutating func begin(announcedInterval: Nanoseconds) {
         if announcedInterval > 0, gaps.count == 0 { gaps.insert(announcedInterval) }
@@ -62,20 +64,25 @@ package struct EmpiricalModel: BaselineModel {
     }
 
     /// The share of gaps that a silence has reached changes only at the end of a gap divided by the factor.
-    package func timeout(under rule: Void) -> Nanoseconds? {
+    @inline(always) package func timeout(under rule: (threshold: Double, factor: Double)?) -> Nanoseconds? {
         guard gaps.count > 0 else { return nil }
+        let (threshold, factor) = rule ?? (threshold, factor)
         let count = Double(gaps.count)
-        let rank = Int64.first(near: self.threshold * count) { Double($0) / count >= self.threshold }
+        let rank = Int64.first(near: threshold * count) { Double($0) / count >= threshold }
         guard rank > 0 else { return 0 }
         let gap = gaps.gap(rank: min(Int(rank), gaps.count))
-        return .first(near: Double(gap) / factor) { scaled($0) >= gap }
+        return .first(near: Double(gap) / factor) { Self.scaled($0, by: factor) >= gap }
     }
     package func phi(after silence: Nanoseconds) -> Double? {
         guard gaps.count > 0 else { return nil }
-        let longer = gaps.count - gaps.countAtMost(scaled(max(0, silence)))
+        let longer = gaps.count - gaps.countAtMost(Self.scaled(max(0, silence), by: factor))
         return max(0, log10(Double(gaps.count + 1) / Double(longer + 1)))
     }
-    private func scaled(_ silence: Int64) -> Int64 { Int64(saturating: (Double(silence) * factor).rounded(.down)) }
+    @inline(always) private static func scaled(_ silence: Int64, by factor: Double) -> Int64 {
+        let product = Double(silence) * factor
+        // Both round down, but `rounded` calls the C library.
+        return product >= 0 && product < 0x1p62 ? Int64(product) : Int64(saturating: product.rounded(.down))
+    }
 
     /// The median gap.
     package var expectedGap: Nanoseconds? { gaps.count > 0 ? gaps.gap(rank: (gaps.count + 1) / 2) : nil }

@@ -131,7 +131,7 @@ package struct ExponentialModel: BaselineModel {
         mean = max(1, sum / (count + priorWeight))
     }
 
-    package func timeout(under threshold: Double) -> Nanoseconds? {
+    @inline(always) package func timeout(under threshold: Double) -> Nanoseconds? {
         mean.map { mean in
             .first(near: threshold * perMean * mean) { Self.phi($0, mean: mean, perMean: perMean) >= threshold }
         }

@@ -4,7 +4,7 @@ import PhiBinaryCoding
 ///
 /// Most systems have it, and it is hard to beat where nothing varies. Akka calls it `DeadlineFailureDetector`,
 /// Hazelcast `deadline` (60 s, its default), Chen et al. the simple algorithm, SFD. It has no φ.
-package struct FixedModel: BaselineModel {
+package struct FixedModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// The silence after which a node is suspected.
         package var timeout = Duration.seconds(3)
@@ -26,14 +26,14 @@ package struct FixedModel: BaselineModel {
 
     package init(_ parameters: Parameters) {
         precondition(parameters.areAllowed, "\(parameters)")
-        timeout = parameters.timeout.nanoseconds
+        timeout = Self.tuned(in: parameters)
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Nanoseconds { parameters.timeout.nanoseconds }
 
     package mutating func begin(announcedInterval: Nanoseconds) { interval.begin(announcedInterval: announcedInterval) }
     package mutating func observe(_ arrival: Arrival) { interval.observe(arrival) }
 
-    package func timeout(under rule: Void) -> Nanoseconds? { timeout }
+    @inline(always) package func timeout(under rule: Nanoseconds?) -> Nanoseconds? { rule ?? timeout }
     package func phi(after silence: Nanoseconds) -> Double? { nil }
     package var expectedGap: Nanoseconds? { interval.nanoseconds.map { Int64(saturating: $0) } }
     package var samples: Int { 0 }

@@ -139,7 +139,7 @@ package struct LogisticModel: BaselineModel {
     /// Number of deviations by which a silence exceeds the mean gap plus the acceptable pause.
     private func deviations(_ ticks: Int64) -> Double { (Double(ticks) - (mean + pause)) / deviation }
 
-    package func timeout(under margin: Double) -> Nanoseconds? {
+    @inline(always) package func timeout(under margin: Double) -> Nanoseconds? {
         guard hasBegun else { return nil }
         let tick = Int64.first(near: mean + pause + margin * deviation) { deviations($0) >= margin }
         let (instant, overflow) = tick.multipliedReportingOverflow(by: resolution)

@@ -3,7 +3,7 @@ import PhiBinaryCoding
 /// The rule that a sceptic would write instead of a failure detector: a multiple of the longest recent gap, within fixed bounds.
 ///
 /// It has no φ, and no published source. It is here because it is hard to beat.
-package struct LongestModel: BaselineModel {
+package struct LongestModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// Number of gaps in the window.
         package var window = 200
@@ -27,6 +27,8 @@ package struct LongestModel: BaselineModel {
 
     private let parameters: Parameters
     private var interval = SendingInterval(given: nil)
+    /// The present value of `interval`, in nanoseconds. A comparison reads it many times for each heartbeat.
+    private var unit: Double?
     private var gaps: [Int64]  // ns; a ring, zero where nothing was written yet
     private var next = 0
     private var longest: Int64 = 0  // ns
@@ -37,12 +39,16 @@ package struct LongestModel: BaselineModel {
         self.parameters = parameters
         gaps = Array(repeating: 0, count: parameters.window)
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Double { parameters.factor }
 
-    package mutating func begin(announcedInterval: Nanoseconds) { interval.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) {
+        interval.begin(announcedInterval: announcedInterval)
+        unit = interval.nanoseconds
+    }
 
     package mutating func observe(_ arrival: Arrival) {
         interval.observe(arrival)
+        unit = interval.nanoseconds
         insert(arrival.gap)
     }
 
@@ -53,9 +59,9 @@ package struct LongestModel: BaselineModel {
         longest = leaving == longest && gap < longest ? gaps.reduce(0, max) : max(longest, gap)
     }
 
-    package func timeout(under rule: Void) -> Nanoseconds? {
-        interval.nanoseconds.map { interval in
-            let wanted = max(parameters.factor * Double(longest), parameters.minimum * interval)
+    @inline(always) package func timeout(under rule: Double?) -> Nanoseconds? {
+        unit.map { interval in
+            let wanted = max((rule ?? parameters.factor) * Double(longest), parameters.minimum * interval)
             return Int64(saturating: min(wanted, parameters.maximum * interval))
         }
     }
@@ -75,6 +81,7 @@ extension LongestModel {
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
         self.init(parameters)
         interval = try SendingInterval(given: nil, from: &reader)
+        unit = interval.nanoseconds
         for _ in 0..<(try reader.integer(UInt32.self)) { insert(try reader.integer(in: 0...Int64.max)) }
     }
 }

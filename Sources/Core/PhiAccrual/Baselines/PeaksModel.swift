@@ -7,7 +7,7 @@ import PhiCMath
 /// number of heartbeats. The timeout, in intervals, is `factor · (1 + recent)^0.67 · (1 + lasting)^0.25`, within fixed bounds.
 ///
 /// It has no φ, and no published source. Its exponents were fitted to the recordings of networks, as Phi's own model was.
-package struct PeaksModel: BaselineModel {
+package struct PeaksModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         package var factor = 3.0
         /// The bounds of the timeout, in intervals. As in Phi's default policy, the maximum is never below 3 s.
@@ -38,18 +38,27 @@ package struct PeaksModel: BaselineModel {
 
     private let parameters: Parameters
     private var interval: SendingInterval
+    /// The present value of `interval`, in nanoseconds. A comparison reads it many times for each heartbeat.
+    private var unit: Double?
     private var recentPeak = latenessRange.lowerBound
     private var lastingPeak = latenessRange.lowerBound
+    /// The factors by which the two peaks lengthen the timeout.
+    private var recentGrowth = 1.0
+    private var lastingGrowth = 1.0
     package private(set) var samples = 0
 
     package init(_ parameters: Parameters) {
         precondition(parameters.areAllowed, "\(parameters)")
         self.parameters = parameters
         interval = SendingInterval(given: parameters.interval)
+        fit()
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Double { parameters.factor }
 
-    package mutating func begin(announcedInterval: Nanoseconds) { interval.begin(announcedInterval: announcedInterval) }
+    package mutating func begin(announcedInterval: Nanoseconds) {
+        interval.begin(announcedInterval: announcedInterval)
+        fit()
+    }
 
     package mutating func observe(_ arrival: Arrival) {
         interval.observe(arrival)
@@ -58,11 +67,18 @@ package struct PeaksModel: BaselineModel {
         recentPeak = max(lateness, recentPeak * Self.recentDecay)
         lastingPeak = max(lateness, lastingPeak * Self.lastingDecay)
         samples = min(samples + 1, Int(Int32.max))
+        fit()
     }
 
-    package func timeout(under rule: Void) -> Nanoseconds? {
-        guard let interval = interval.nanoseconds else { return nil }
-        let wanted = parameters.factor * pow(1 + recentPeak, 0.67) * pow(1 + lastingPeak, 0.25)
+    private mutating func fit() {
+        unit = interval.nanoseconds
+        recentGrowth = pow(1 + recentPeak, 0.67)
+        lastingGrowth = pow(1 + lastingPeak, 0.25)
+    }
+
+    @inline(always) package func timeout(under rule: Double?) -> Nanoseconds? {
+        guard let interval = unit else { return nil }
+        let wanted = (rule ?? parameters.factor) * recentGrowth * lastingGrowth
         let maximum = max(parameters.maximum * interval, Self.lowestMaximum)
         return Int64(saturating: min(max(wanted, parameters.minimum) * interval, maximum))
     }
@@ -86,5 +102,6 @@ extension PeaksModel {
         recentPeak = try reader.double(in: Self.latenessRange)
         lastingPeak = try reader.double(in: Self.latenessRange)
         samples = Int(try reader.integer(in: 0...Int32.max))
+        fit()
     }
 }

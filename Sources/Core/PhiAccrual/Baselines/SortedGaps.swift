@@ -2,7 +2,7 @@ import PhiBinaryCoding
 
 /// The most recent gaps of one node, sorted by length.
 ///
-/// Inserting a gap costs one binary search, and the gaps between the entering and the leaving one move by one place: a
+/// Inserting a gap costs two binary searches, and the gaps between the entering and the leaving one move by one place: a
 /// copy of 4 KB on average for a thousand gaps, 400 KB for a hundred thousand.
 struct SortedGaps: Sendable {
     private var arrived: [Int64] = []  // ns; a ring that grows up to `capacity`
@@ -30,17 +30,18 @@ struct SortedGaps: Sendable {
     }
 
     private mutating func replace(_ leaving: Int64, by entering: Int64) {
-        var place = countAtMost(leaving) - 1
-        let last = ascending.count - 1
-        while place < last, ascending[place + 1] < entering {
-            ascending[place] = ascending[place + 1]
-            place += 1
+        let vacant = countAtMost(leaving) - 1
+        let end = countAtMost(entering)
+        ascending.withUnsafeMutableBufferPointer { gaps in
+            guard let start = gaps.baseAddress else { return }
+            if end > vacant {
+                (start + vacant).update(from: start + vacant + 1, count: end - 1 - vacant)
+                gaps[end - 1] = entering
+            } else {
+                (start + end + 1).update(from: start + end, count: vacant - end)
+                gaps[end] = entering
+            }
         }
-        while place > 0, ascending[place - 1] > entering {
-            ascending[place] = ascending[place - 1]
-            place -= 1
-        }
-        ascending[place] = entering
     }
 
     /// Number of gaps that are at most this long.

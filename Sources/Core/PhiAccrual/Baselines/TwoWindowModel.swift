@@ -10,7 +10,7 @@ import PhiBinaryCoding
 ///
 /// Source: Tomsic, Sens, Garcia, Arantes and Sopena, “2W-FD: a failure detector algorithm with QoS”, IPDPS 2015, with
 /// the windows of 1 and 1000 that the authors chose.
-package struct TwoWindowModel: BaselineModel {
+package struct TwoWindowModel: TunableBaseline {
     package struct Parameters: DetectorParameters {
         /// n₁: number of arrivals in the short window.
         package var n1 = 1
@@ -45,9 +45,9 @@ package struct TwoWindowModel: BaselineModel {
         precondition(parameters.areAllowed, "\(parameters)")
         short = ExpectedArrival(window: parameters.n1, interval: parameters.interval)
         long = ExpectedArrival(window: parameters.n2, interval: parameters.interval)
-        margin = Double(parameters.margin.nanoseconds)
+        margin = Self.tuned(in: parameters)
     }
-    package static func levelRule(for policy: Policy) {}
+    package static func tuned(in parameters: Parameters) -> Double { Double(parameters.margin.nanoseconds) }
 
     package mutating func begin(announcedInterval: Nanoseconds) {
         short.begin(announcedInterval: announcedInterval)
@@ -58,12 +58,12 @@ package struct TwoWindowModel: BaselineModel {
         long.observe(arrival)
     }
 
-    private var expected: Double? {
+    @inline(always) private var expected: Double? {
         guard let short = short.timeout, let long = long.timeout else { return nil }
         return max(short, long)
     }
-    package func timeout(under rule: Void) -> Nanoseconds? {
-        expected.map { Int64(saturating: ($0 + margin).rounded(.up)) }
+    @inline(always) package func timeout(under rule: Double?) -> Nanoseconds? {
+        expected.map { Int64(saturatingRoundedUp: $0 + (rule ?? margin)) }
     }
     package func phi(after silence: Nanoseconds) -> Double? { nil }
     package var expectedGap: Nanoseconds? { expected.map { Int64(saturating: $0) } }

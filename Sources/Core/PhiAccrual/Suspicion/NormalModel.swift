@@ -76,8 +76,8 @@ package struct NormalModel: BaselineModel {
         deviation = max(1, max(floor * mean, variance.squareRoot()))
     }
 
-    package func timeout(under margin: Double) -> Nanoseconds? {
-        mean.map { Int64(saturating: ($0 + margin * deviation).rounded(.up)) }
+    @inline(always) package func timeout(under margin: Double) -> Nanoseconds? {
+        mean.map { Int64(saturatingRoundedUp: $0 + margin * deviation) }
     }
 
     package func phi(after silence: Nanoseconds) -> Double? {

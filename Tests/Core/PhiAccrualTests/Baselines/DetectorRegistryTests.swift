@@ -18,7 +18,9 @@ import Testing
 
     @Test func `lists each model exactly once`() throws {
         let declarations = try Self.texts(in: "Sources/Core/PhiAccrual", ofType: "swift").flatMap { text in
-            text.matches(of: /package struct (\w+): (?:Arrival|Baseline)Model/).map { String($0.output.1) }
+            text.matches(of: /package struct (\w+): (?:ArrivalModel|BaselineModel|TunableBaseline)/).map {
+                String($0.output.1)
+            }
         }
         #expect(declarations.count == 12)
         #expect(DetectorRegistry.all.map { Self.nameOfModel($0.spec.parameters) }.sorted() == declarations.sorted())
@@ -39,17 +41,16 @@ import Testing
         for entry in DetectorRegistry.compared {
             let sweep = try #require(entry.sweep(interval: 1e8))
             let count = ["longest", "peaks"].contains(entry.name) ? 30 : 60
-            #expect(sweep.labels.count == count && Set(sweep.labels).count == count, "\(entry.name)")
-            #expect(sweep.passes.reduce(0) { $0 + $1.policies.count } == count)
+            #expect(sweep.values.count == count && Set(sweep.values.map(\.label)).count == count, "\(entry.name)")
         }
-        #expect(DetectorRegistry.adaptive.sweep(interval: 1e8)?.labels.count == DetectorRegistry.prices.count)
+        #expect(DetectorRegistry.adaptive.sweep(interval: 1e8)?.values.count == DetectorRegistry.prices.count)
         #expect(DetectorRegistry.baselines.last?.sweep(interval: 1e8) == nil)
     }
     @Test func `sweeps only parameters that may be written`() throws {
         for interval in [1, 1e8, 1e30] {
             for entry in DetectorRegistry.compared {
                 let sweep = try #require(entry.sweep(interval: interval))
-                for (spec, _) in sweep.passes { #expect(try DetectorSpec(parsing: spec.description) == spec) }
+                for spec in sweep.values.map(\.spec) { #expect(try DetectorSpec(parsing: spec.description) == spec) }
             }
         }
     }

@@ -64,7 +64,7 @@ import Testing
             model.observe(Arrival(gap: .milliseconds(100) - late, step: 1))
             late = 0
         }
-        #expect(model.timeout(under: ()) == .milliseconds(200))
+        #expect(model.timeout(under: nil) == .milliseconds(200))
     }
 }
 
