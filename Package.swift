@@ -298,7 +298,7 @@ let tests: [Target] = [
     .tests(
         .clients, "NotificationsTests",
         ["PhiAccrual", "PhiCurl", "PhiEvents", "PhiIncidents", "PhiNotifications", "PhiRequests", "PhiTestSupport"]),
-    .tests(.clients, "PhiClientTests", ["PhiAccrual", "PhiClient", "PhiEvents", "PhiTestSupport"]),
+    .tests(.clients, "PhiClientTests", ["PhiAccrual", "PhiClient", "PhiEvents", "PhiRequests", "PhiTestSupport"]),
     .tests(.analysis, "ChartsTests", ["PhiAccrual", "PhiCharts", "PhiTestSupport"]),
     .tests(
         .analysis, "ComparisonReportTests",
@@ -384,8 +384,9 @@ let tests: [Target] = [
         .programs, "FuzzTests",
         [
             "PhiAccrual", "PhiArrivalFiles", "PhiArrivals", "PhiAvailability", "PhiBinaryCoding", "PhiCivilTime",
-            "PhiCommands", "PhiConfiguration", "PhiDetectorCluster", "PhiDetectorHTTP", "PhiDetectorService",
-            "PhiEvaluation", "PhiEventHooks", "PhiEvents", "PhiGossip", "PhiIncidents", "PhiInvitations",
+            "PhiClient", "PhiCommands", "PhiConfiguration", "PhiDetectorCluster", "PhiDetectorHTTP",
+            "PhiDetectorService", "PhiEvaluation", "PhiEventHooks", "PhiEvents", "PhiGossip", "PhiIncidents",
+            "PhiInvitations",
             "PhiNetworkProfiles", "PhiNotifications", "PhiPlainText", "PhiProbes", "PhiRecordings", "PhiRequests",
             "PhiRoles", "PhiSimulation", "PhiStateStore", "PhiTestSupport", "PhiTraces", "PhiZeroMQ",
         ], exclude: ["Findings", "Seeds"]),

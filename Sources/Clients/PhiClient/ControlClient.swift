@@ -77,6 +77,33 @@ package struct ControlClient: ~Copyable {
         return MembersPage(header, eventsOf: reply)
     }
 
+    /// Reads all pages of a history. `timeout` applies to each of them.
+    /// - Parameter onPage: Gets the JSON of the entries. The detector makes the next page meanwhile.
+    /// - Returns: Whether only the events in memory were searched.
+    package mutating func history(_ query: HistoryRequest, within timeout: Duration, onPage: ([[UInt8]]) -> Void)
+        throws -> Bool
+    {
+        var query = query
+        var request = try send(ControlFrame(.history(query)), within: timeout)
+        while true {
+            var entries: [[UInt8]] = []
+            let end: HistoryAnswer<EventMessage> = try receiveAnswer(to: request) { json in
+                let reply = HistoryReply(json)
+                entries = reply.entries
+                return reply.frameJSON
+            }.answer
+            defer {
+                onPage(entries)
+                // A reader of the output may have taken any time.
+                request.start = MonotonicClock.now
+            }
+            guard let next = end.next else { return end.isMemoryOnly }
+            query.from = next.from
+            query.cursor = next.cursor
+            request = try send(ControlFrame(.history(query)), within: timeout)
+        }
+    }
+
     package mutating func status(within timeout: Duration) throws -> StatusAnswer {
         try request(.status, within: timeout)
     }

@@ -7,7 +7,7 @@ import Synchronization
 /// All text passes through `TerminalSafety`, also on its way to a pipe or a file: those are shown later.
 package enum Console {
     /// Whether standard output is a terminal.
-    package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
+    package static let isTerminal = isatty(STDOUT_FILENO) == 1
     /// Whether to use colour: on a terminal, unless the user turned it off with NO_COLOR (no-color.org).
     package static var isColourful: Bool { isTerminal && (getenv("NO_COLOR").map { $0.pointee == 0 } ?? true) }
 

@@ -17,19 +17,35 @@ package enum TerminalSafety {
     }
 
     private static func replacing(in bytes: [UInt8], with escape: (UInt32) -> String) -> [UInt8] {
-        guard let first = bytes.firstIndex(where: { ($0 < 0x20 && $0 != 0x0A) || $0 >= 0x7F }) else { return bytes }
-        var safe = Array(bytes[..<first])
-        var rest = String(decoding: bytes[first...], as: UTF8.self).unicodeScalars[...]
-        while let scalar = rest.first {
-            if scalar == "\u{1B}", rest.starts(with: controlSequence.unicodeScalars) {
-                safe += "\u{1B}[".utf8
-                rest = rest.dropFirst(controlSequence.utf8.count)
-            } else {
-                if isUnsafe(scalar.value) { safe += escape(scalar.value).utf8 } else { safe += scalar.utf8 }
-                rest = rest.dropFirst()
+        guard bytes.withUnsafeBufferPointer({ endOfPlainText(in: $0, from: 0) < $0.count }) else { return bytes }
+        var repaired = String(decoding: bytes, as: UTF8.self)
+        return repaired.withUTF8 { text in
+            var safe: [UInt8] = []
+            safe.reserveCapacity(text.count)
+            var start = 0
+            while true {
+                let end = endOfPlainText(in: text, from: start)
+                safe += UnsafeBufferPointer(rebasing: text[start..<end])
+                guard end < text.count else { return safe }
+                if text[end] == 0x1B, text[end...].starts(with: controlSequence.utf8) {
+                    safe += "\u{1B}[".utf8
+                    start = end + controlSequence.utf8.count
+                    continue
+                }
+                // The first byte of a longer character begins with as many ones as the character has bytes.
+                start = end + max(1, (~text[end]).leadingZeroBitCount)
+                let character = UnsafeBufferPointer(rebasing: text[end..<start])
+                let scalar = String(decoding: character, as: UTF8.self).unicodeScalars.first?.value ?? 0
+                if isUnsafe(scalar) { safe += escape(scalar).utf8 } else { safe += character }
             }
         }
-        return safe
+    }
+
+    /// The place of the first byte that is neither printable ASCII nor LF, or the end.
+    private static func endOfPlainText(in text: UnsafeBufferPointer<UInt8>, from start: Int) -> Int {
+        var place = start
+        while place < text.count, (text[place] >= 0x20 && text[place] < 0x7F) || text[place] == 0x0A { place += 1 }
+        return place
     }
 
     /// Joiners pass: Persian, Indic scripts, and emoji need them.

@@ -39,7 +39,7 @@ package struct EventText: Sendable {
         return "\(time)  \(kind.padded(to: kindWidth))\(node) \(change) \(explanation.escapingControls)"
     }
 
-    package func line(_ first: HistoryAnswer<JSONValue>.FirstHeartbeats) -> String {
+    package func line(_ first: HistoryReply.FirstHeartbeats) -> String {
         let group = "group \(first.group ?? "-")".escapingControls.padded(to: 24)
         return "\(Colour.grey(times.format(first.at, decimals: 3)))  \("notice".padded(to: kindWidth)) \(group) "
             + "\(Colour.green("first heartbeats".padded(to: 21))) \(counted(first.count, "new node")) appeared."

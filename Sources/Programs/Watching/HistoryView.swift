@@ -14,33 +14,44 @@ package struct HistoryView {
         self.text = text
     }
 
+    /// Prints the entries of a page with one write.
+    /// - Parameter entries: The JSON of each.
     /// - Returns: How many entries it has printed.
-    package func show(_ page: HistoryAnswer<JSONValue>) throws -> Int {
-        let entries = page.entries.filter(admits)
-        for entry in entries { try print(entry) }
-        return entries.count
+    package func show(_ entries: [[UInt8]]) -> Int {
+        guard let text else {
+            let shown = filter == EventFilter() ? entries : entries.filter { admitted($0) != nil }
+            var lines: [UInt8] = []
+            for entry in shown {
+                if !lines.isEmpty { lines.append(UInt8(ascii: "\n")) }
+                lines += entry
+            }
+            if !lines.isEmpty { Console.print(lines) }
+            return shown.count
+        }
+        let lines: [String] = entries.compactMap { entry in
+            switch admitted(entry) {
+            case .event(let message): text.line(message)
+            case .firstHeartbeats(let first): text.line(first)
+            case nil: nil
+            }
+        }
+        if !lines.isEmpty { Console.print(lines.joined(separator: "\n")) }
+        return lines.count
+    }
+
+    private func admitted(_ entry: [UInt8]) -> HistoryReply.Content? {
+        guard let content = HistoryReply.content(of: entry) else { return nil }
+        return filter == EventFilter() || admits(content) ? content : nil
     }
 
     /// A summary of first heartbeats stands for transitions, and has no labels and no level.
-    private func admits(_ entry: HistoryAnswer<JSONValue>.Entry) -> Bool {
-        if filter == EventFilter() { return true }
-        guard entry.event != nil else {
+    private func admits(_ content: HistoryReply.Content) -> Bool {
+        guard case .event(let message) = content else {
             return filter.nodes == NodeSelection() && filter.levels.isEmpty && filter.kinds.contains(.transition)
         }
-        guard let message = message(of: entry) else { return false }
         // The notice of an incident has no labels of its own. Those that all its nodes share count instead.
         guard case .notice(var notice) = message, let incident = notice.incident else { return filter.admits(message) }
         notice.labels = incident.labels
         return filter.admits(.notice(notice))
-    }
-
-    private func message(of entry: HistoryAnswer<JSONValue>.Entry) -> EventMessage? {
-        entry.event.flatMap { try? EventMessage(json: WireJSON.encode($0)) }
-    }
-
-    private func print(_ entry: HistoryAnswer<JSONValue>.Entry) throws {
-        guard let text else { return Console.print(try WireJSON.encode(entry)) }
-        if let first = entry.firstHeartbeats { Console.print(text.line(first)) }
-        if let message = message(of: entry) { Console.print(text.line(message)) }
     }
 }

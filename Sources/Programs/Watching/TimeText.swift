@@ -13,10 +13,11 @@ package struct TimeText: Sendable {
 
     /// - Parameter decimals: Decimals of the second, at most nine.
     package func format(_ time: Timestamp, decimals: Int = 0) -> String {
-        let date = Self.format(time, "%Y-%m-%d ", isUTC)
-        let fraction = String(time.description.dropLast().suffix(9).prefix(decimals))
-        return (date == today ? "" : date) + Self.format(time, "%H:%M:%S", isUTC)
-            + (decimals > 0 ? ".\(fraction)" : "") + Self.format(time, " %Z", isUTC)
+        let nanoseconds = (time.unixNanoseconds % 1_000_000_000 + 1_000_000_000) % 1_000_000_000
+        let digits = String(1_000_000_000 + nanoseconds).utf8.dropFirst().prefix(decimals)
+        let fraction = decimals > 0 ? "." + String(Substring(digits)) : ""
+        let text = Self.format(time, "%F %T" + fraction + (isUTC ? " UTC" : " %Z"), isUTC)
+        return text.hasPrefix(today) ? String(Substring(text.utf8.dropFirst(today.utf8.count))) : text
     }
 
     /// Says the date of the end too if the range begins on another day.
@@ -31,10 +32,11 @@ package struct TimeText: Sendable {
         var seconds = time_t(time.unixNanoseconds / 1_000_000_000)
         var parts = tm()
         if isUTC { gmtime_r(&seconds, &parts) } else { localtime_r(&seconds, &parts) }
-        var text = [CChar](repeating: 0, count: 64)
-        let count = strftime(&text, text.count, format, &parts)
-        let result = String(decoding: text.prefix(count).map(UInt8.init(bitPattern:)), as: UTF8.self)
-        return isUTC && format.contains("%Z") ? " UTC" : result
+        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { text in
+            guard let start = text.baseAddress else { return "" }
+            let count = strftime(start, text.count, format, &parts)
+            return String(decoding: UnsafeRawBufferPointer(start: start, count: count), as: UTF8.self)
+        }
     }
 }
 

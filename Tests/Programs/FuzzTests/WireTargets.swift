@@ -1,6 +1,7 @@
 import Foundation
 import PhiAccrual
 import PhiAvailability
+import PhiClient
 import PhiEvents
 import PhiIncidents
 import PhiProbes
@@ -16,7 +17,8 @@ import PhiTestSupport
 extension FuzzTarget {
     /// What arrives from a network.
     static let wire: [FuzzTarget] = [
-        heartbeat, announcement, failureReason, gossip, request, query, ping, event, etcd, etcdValues, dns, grpc,
+        heartbeat, announcement, failureReason, gossip, request, query, ping, event, history, etcd, etcdValues, dns,
+        grpc,
     ]
 
     private static let sampleKey = NodeKey(rawValue: 7)
@@ -62,6 +64,19 @@ extension FuzzTarget {
         let reason = try accepted(bytes.withUnsafeBytes { SideFrame(decoding: $0).flatMap(FailureReason.init) })
         try require(reason.text.utf8.count <= FailureReason.maxBytes, "a reason is short")
         try require(!reason.text.utf8.contains { $0 < 0x20 }, "a reason has no control characters")
+    }
+
+    private static let history = FuzzTarget("history") {
+        let event = EventMessage.transition(TransitionMessage(about: try sampleNode.get().identity, level: "suspect"))
+        let first = HistoryReply.FirstHeartbeats(at: Timestamp(unixNanoseconds: 5), group: "lab", count: 3)
+        let answer = HistoryAnswer(entries: [.init(event: event), .init(first)], next: nil, isMemoryOnly: false)
+        return [Array(#"{"id":1,"ok":"#.utf8) + (try WireJSON.encode(answer)) + "}".utf8]
+    } parse: { bytes in
+        let reply = HistoryReply(bytes)
+        let length = reply.entries.reduce(reply.frameJSON.count) { $0 + $1.count }
+        try require(length <= bytes.count, "no byte is in two parts")
+        for entry in reply.entries { _ = try accepted(HistoryReply.content(of: entry)) }
+        _ = try WireJSON.decode(ControlReply<HistoryAnswer<EventMessage>>.self, from: reply.frameJSON)
     }
 
     private static let gossip = FuzzTarget("gossip") {

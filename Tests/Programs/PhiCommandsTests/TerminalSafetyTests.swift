@@ -12,6 +12,19 @@ struct `What reaches a terminal` {
         #expect(String(decoding: TerminalSafety.text(text), as: UTF8.self) == shown)
     }
 
+    @Test func `is the same whether lines are printed one by one or together`() {
+        let parts = [
+            "a", " ", "φ", "→", "😀", "\t", "\u{7F}", "\u{9B}", "\u{202E}", "\u{1B}", TerminalSafety.controlSequence,
+        ]
+        let lines = parts.flatMap { first in parts.flatMap { second in parts.map { first + second + $0 } } }
+        let separately = lines.map(TerminalSafety.text).joined(separator: [UInt8(ascii: "\n")])
+        #expect(TerminalSafety.text(lines.joined(separator: "\n")) == Array(separately))
+    }
+
+    @Test func `is valid UTF-8`() {
+        #expect(TerminalSafety.json([0x61, 0xE2, 0x80, 0x62, 0x9B, 0xF0]) == Array("a\u{FFFD}b\u{FFFD}\u{FFFD}".utf8))
+    }
+
     @Test func `as JSON keeps its value`() throws {
         let names = ["a\u{202E}b", "\\\u{9B}\u{1B}\u{7F}"]
         let json = TerminalSafety.json(try WireJSON.encode(names))

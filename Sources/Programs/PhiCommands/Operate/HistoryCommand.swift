@@ -79,20 +79,13 @@ struct HistoryCommand: ParsableCommand {
 
     /// - Returns: Whether there were any.
     private func printEvents(of request: HistoryRequest, from client: inout ControlClient) throws -> Bool {
-        var request = request
         // The detector applies the rest of the selection.
         let filter = EventFilter(
             levels: level.map { [$0] } ?? [], nodes: NodeSelection(labels: request.nodes.labels), kinds: kinds.selected)
         let view = HistoryView(filter: filter, text: service.json ? nil : EventText(times: times.text()))
-        var isMemoryOnly = false
         var count = 0
-        while true {
-            let answer: HistoryAnswer<JSONValue> = try client.request(
-                ControlFrame(.history(request)), within: service.timeout ?? .seconds(30))
-            isMemoryOnly = answer.isMemoryOnly
-            count += try view.show(answer)
-            guard let next = answer.next else { break }
-            (request.from, request.cursor) = (next.from, next.cursor)
+        let isMemoryOnly = try client.history(request, within: service.timeout ?? .seconds(30)) {
+            count += view.show($0)
         }
         if isMemoryOnly {
             Console.note(

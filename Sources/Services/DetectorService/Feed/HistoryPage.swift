@@ -102,10 +102,16 @@ struct HistoryPage {
     /// A `HistoryAnswer`.
     var json: [UInt8] {
         let next = next.flatMap { try? WireJSON.encode($0) } ?? Array("null".utf8)
-        return Array("{\"entries\":[".utf8) + entries.map(\.json).joined(separator: Array("},".utf8))
-            + Array((entries.isEmpty ? "" : "}").utf8) + Array("],\"memory_only\":\(isMemoryOnly),\"next\":".utf8)
-            + next
-            + [UInt8(ascii: "}")]
+        var json = Array("{\"entries\":[".utf8)
+        for (index, entry) in entries.enumerated() {
+            if index > 0 { json.append(UInt8(ascii: ",")) }
+            json += entry.json
+            json.append(UInt8(ascii: "}"))
+        }
+        json += "],\"memory_only\":\(isMemoryOnly),\"next\":".utf8
+        json += next
+        json.append(UInt8(ascii: "}"))
+        return json
     }
 }
 
