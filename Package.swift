@@ -344,8 +344,8 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorHTTPTests",
         [
-            "PhiAccrual", "PhiConfiguration", "PhiDetectorHTTP", "PhiDetectorService", "PhiEvents", "PhiRequests",
-            "PhiRoles", "PhiTestSupport", .nioCore, .nioEmbedded,
+            "PhiAccrual", "PhiClient", "PhiConfiguration", "PhiDetectorHTTP", "PhiDetectorService", "PhiEvents",
+            "PhiRequests", "PhiRoles", "PhiTestSupport", .nioCore, .nioEmbedded,
         ],
         exclude: ["Golden"]),
     .tests(

@@ -61,7 +61,7 @@ struct Routes: Sendable {
     private let api: API
     private let ownBroadcasts: Broadcasts
     private let clusterBroadcasts: Broadcasts
-    private let memberUsage = MemberStream.Usage()
+    private let memberBroadcasts: MemberBroadcasts
 
     init(of detector: ServedDetector, _ connections: ConnectionTable, _ admission: Admission) {
         (self.detector, self.connections, self.admission, api) = (
@@ -69,6 +69,7 @@ struct Routes: Sendable {
         )
         ownBroadcasts = Broadcasts(of: api, connections, scope: .local)
         clusterBroadcasts = Broadcasts(of: api, connections, scope: .cluster)
+        memberBroadcasts = MemberBroadcasts(of: detector)
         scrapes = Scrapes { [start = WallClock.now] in
             Metrics(
                 process: ProcessUsage(start: start), http: connections.statistics,
@@ -151,10 +152,8 @@ struct Routes: Sendable {
             try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: caller)
         }
         if options.wantsMembers {
-            let stream = try await MemberStream(
-                options, of: detector, sharing: memberUsage, at: caller.address, sender: sender)
+            let stream = try await MemberStream(options, from: memberBroadcasts, at: caller.address, sender: sender)
             return ResponseBody { writer in
-                var stream = stream
                 try await stream.run { try await writer.write($0) }
                 try await writer.finish(nil)
             }

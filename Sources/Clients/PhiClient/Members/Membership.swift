@@ -9,18 +9,24 @@ import PhiRequests
 /// own: the first table is filled anew. Meanwhile each member is in doubt, and is lost if the detector does not confirm it in time.
 package struct Membership: Sendable {
     /// What the detector says about a node.
-    private struct Report {
+    private struct Report: Equatable {
         var incarnation: UInt32
         var life: UInt32
         var labels: [String: String]
         /// For how many seconds to wait for the node after the detector has lost its state.
         let timeToReturn: Double
     }
-    private struct Entry {
+    private struct Entry: Equatable {
         var member: Member
         /// The member's life as the present detector counts it; nil if that is unknown.
         var countedLife: UInt32?
         var timeToReturn: Double
+
+        /// Unlike `Member`, it also compares the labels.
+        static func == (a: Entry, b: Entry) -> Bool {
+            a.member == b.member && a.member.labels == b.member.labels && a.countedLife == b.countedLife
+                && a.timeToReturn == b.timeToReturn
+        }
 
         /// Two lives that began in the same second have one incarnation.
         func isSameLife(as report: Report) -> Bool {
@@ -60,6 +66,16 @@ package struct Membership: Sendable {
 
     /// The number of entries in all tables.
     package var size: Int { reports.count + members.count + renumbered.count + unconfirmed.count + awaited.count }
+
+    /// Whether both ask the same, and turn all further answers into the same changes.
+    package func hasSameFuture(as other: Membership) -> Bool {
+        guard selection == other.selection, query == other.query, lastHeader == other.lastHeader else { return false }
+        guard condition == other.condition, isDetectorAway == other.isDetectorAway else { return false }
+        // The clock began with the first answer, and matters only for the deadlines that it has set.
+        guard awaited.isEmpty || (clock == other.clock && endOfDoubt == other.endOfDoubt) else { return false }
+        return awaited == other.awaited && unconfirmed == other.unconfirmed && renumbered == other.renumbered
+            && members == other.members && reports == other.reports
+    }
 
     /// The member that is the node's present life; nil if the node is no member.
     func member(of node: NodeIdentity) -> Member? { members[node]?.member }
