@@ -23,6 +23,9 @@ final class NameResolver {
     private let files: ReadinessSet
     private let servers: [String]
     private var channel: ares_channel?
+    private let tries = DNSTries.current
+    /// When c-ares may next end the tries that have timed out; nil if it may at any time.
+    private var nextExpiry: Int64?
     /// What the system's file had when the channel was opened. c-ares reads that file only then.
     private var systemSettings: String?
     private var nextComparison = Int64.min
@@ -47,7 +50,8 @@ final class NameResolver {
 
     private func openChannel() throws(CannotResolve) -> ares_channel? {
         var options = ares_options()
-        (options.timeout, options.tries) = (2000, 2)  // ms
+        options.timeout = tries.firstTimeout
+        options.tries = tries.count
         options.sock_state_cb = { context, descriptor, isReadable, isWritable in
             guard let context else { return }
             let files = Unmanaged<NameResolver>.fromOpaque(context).takeUnretainedValue().files
@@ -58,9 +62,9 @@ final class NameResolver {
             files.watch(descriptor, for: interest, as: ReadyFile.names(descriptor: descriptor).token)
         }
         options.sock_state_cb_data = Unmanaged.passUnretained(self).toOpaque()
-        let mask = ARES_OPT_SOCK_STATE_CB | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | phi_ares_disable_cache(&options)
+        let mask = ARES_OPT_SOCK_STATE_CB | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES
         var opened: ares_channel?
-        var status = ares_init_options(&opened, &options, mask)
+        var status = phi_ares_open(&opened, options, mask, tries.maxTimeout)
         if status == ARES_SUCCESS, !servers.isEmpty {
             status = ares_set_servers_ports_csv(opened, servers.joined(separator: ","))
             if status != ARES_SUCCESS { ares_destroy(opened) }
@@ -110,6 +114,7 @@ final class NameResolver {
     func wakeUp(at now: Int64) -> Int64? {
         let next = firstDue
         guard !pending.isEmpty else { return next }
+        if let nextExpiry { return min(next ?? nextExpiry, nextExpiry) }
         var time = timeval()
         guard ares_timeout(channel, nil, &time) != nil else { return next }
         let timeout = now.addingSaturated(Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_usec) * 1000)
@@ -119,18 +124,23 @@ final class NameResolver {
     /// Asks for names whose answer is no longer valid, and repeats questions that were not answered.
     func proceed(at now: Int64) {
         followSystemSettings(at: now)
+        if pending.isEmpty { postponeExpiry(at: now) }
         if let firstDue, firstDue <= now {
             for (query, instant) in due where instant <= now { lookUp(query) }
             self.firstDue = due.values.min()
         }
-        if !pending.isEmpty { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
+        guard !pending.isEmpty, now >= nextExpiry ?? now else { return }
+        ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD)
+        postponeExpiry(at: now)
     }
+
+    private func postponeExpiry(at now: Int64) { nextExpiry = tries.expiryInterval.map { now + $0 } }
 
     /// A socket is ready.
     func proceed(_ descriptor: Int32, _ interest: ReadinessSet.Interest) {
-        ares_process_fd(
-            channel, interest.contains(.read) ? descriptor : ARES_SOCKET_BAD,
-            interest.contains(.write) ? descriptor : ARES_SOCKET_BAD)
+        phi_ares_process_socket(channel, descriptor, interest.contains(.read), interest.contains(.write))
+        // This closes idle sockets, so the next lookup has another port, and its answer is harder to forge.
+        if pending.isEmpty { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
     }
 
     // MARK: Lookups
