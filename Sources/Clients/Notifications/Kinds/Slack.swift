@@ -12,7 +12,7 @@ struct Slack: Channel {
 
     func request(for delivery: Delivery, at time: Timestamp) -> Request {
         var request = Request(to: delivery.receiver.target)
-        request.setJSON(SlackMessage(Text(delivery)))
+        request.setJSON(SlackMessage(ChatText(delivery)))
         return request
     }
 }
@@ -27,9 +27,5 @@ private struct SlackMessage: Encodable {
         case unfurlLinks = "unfurl_links"
     }
 
-    /// Even without its markup, Slack reads `<!channel>` as a mention.
-    init(_ text: Text) {
-        let lines = "\(text.headline)\n\(text.details)".unicodeScalars
-        self.text = lines.map { ["&": "&amp;", "<": "&lt;", ">": "&gt;"][$0] ?? String($0) }.joined()
-    }
+    init(_ chat: ChatText) { text = chat.text }
 }
