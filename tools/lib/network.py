@@ -85,6 +85,10 @@ class Network:
         """The hosts reach no one until `heal`."""
         self._change_rules(*(f"add rule ip faults cuts ip {end} {host.address} drop" for host in hosts for end in ("saddr", "daddr")))
 
+    def cut_towards(self, host: Host) -> None:
+        """The host still sends, but receives nothing until `heal`."""
+        self._change_rules(f"add rule ip faults cuts ip daddr {host.address} drop")
+
     def forget(self, host: Host) -> None:
         """Acts as a firewall that no longer knows the present connections of the host. New ones work."""
         ends = [(one.split(":"), other.split(":")) for near, far in host.connections() for one, other in ((near, far), (far, near))]

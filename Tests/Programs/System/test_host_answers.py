@@ -151,6 +151,24 @@ def test_the_connection_to_a_silent_machine_closes_no_sooner_than_after_a_minute
     assert answer["host"] == {"answers": False, "explanation": f"{gone.address} {IS_GONE}"}
 
 
+@pytest.mark.usefixtures("own_network")
+def test_a_node_that_only_repeats_its_data_is_not_said_to_hang(run):
+    network = network_of(run, 2)
+    center, deaf = network.hosts
+    endpoint = f"tcp://{center.address}:7000"
+    watcher = detector(run, "--insecure", launcher=["nsenter", f"--net={center.path}", run.phi], endpoints={"heartbeats": endpoint})
+    feed = follow(run, watcher)
+    intervals = ["200ms", "500ms", "1s"]
+    for interval in intervals:
+        deaf.start(run.phi, "beat", "--group", interval, "--node=node", "--every", interval, "--insecure", "--to", endpoint)
+    await_nodes(watcher, "trusted", len(intervals))
+    network.cut_towards(deaf)
+    # A connection on which the detector repeats data of its own may get too few tries for any notice.
+    until("a notice", lambda: notices(feed), watcher.program)
+    until("the alert", lambda: alerts(run), watcher.program)
+    assert {code for _, code in notices(feed)} == {"host-silent"}
+
+
 def test_nothing_is_claimed_without_an_open_tcp_connection(run):
     endpoint = f"tcp://127.0.0.1:{free_port()}"
     watcher = detector(run, f"--heartbeats={endpoint}")

@@ -1,6 +1,7 @@
 // What Swift's module of the C library omits.
 #include <linux/stat.h>
 #include <malloc.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <spawn.h>
 #include <stdint.h>
@@ -33,6 +34,15 @@ static inline int64_t phi_creation_time(int file) {
     if (syscall(SYS_statx, file, "", 0x1000 /* AT_EMPTY_PATH */, STATX_BTIME, &status) != 0) return 0;
     return status.stx_mask & STATX_BTIME ? status.stx_btime.tv_sec * 1000000000 + status.stx_btime.tv_nsec : 0;
 }
+
+// TCP_INFO with the counters of linux/tcp.h that follow the fields of glibc's header. Linux has them since 4.6.
+typedef union {
+    struct tcp_info head;
+    struct {
+        uint64_t earlier[15], bytes_acked, bytes_received;
+        uint32_t segs_out, segs_in, notsent_bytes, min_rtt, data_segs_in;
+    } tail;
+} phi_tcp_info;
 
 // Swift cannot call prctl(2), which has a variable number of arguments.
 static inline void phi_become_subreaper(void) { prctl(PR_SET_CHILD_SUBREAPER, 1UL, 0UL, 0UL, 0UL); }

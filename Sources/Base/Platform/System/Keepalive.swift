@@ -1,3 +1,5 @@
+import PhiCLinux
+
 /// The options of TCP's keepalive with which a connection runs. Times are seconds.
 package struct KeepaliveSchedule: Hashable, Sendable {
     /// The silence after which the kernel sends the first probe.
@@ -22,14 +24,22 @@ package struct KeepaliveSchedule: Hashable, Sendable {
 
 /// What the kernel knows about the signs of life of a connection's other end.
 package struct KeepaliveReading: Hashable, Sendable {
-    /// The time since data or an acknowledgement last arrived.
+    /// The time since data or an acknowledgement last arrived. Data that the other end repeats may count too.
     package var silence: Duration
     /// The number of keepalive probes that are unanswered.
     package var probes: Int32
     /// How often the kernel has repeated unacknowledged data in vain. It sends no probe while it has such data.
     package var retransmissions: Int32
+    /// The bytes that have arrived at either end so far. A repetition does not count again.
+    package var deliveredBytes: UInt64
+    /// The segments without data that have arrived so far, valid or not. The number wraps around.
+    package var emptySegments: UInt32
 
-    package init(silence: Duration, probes: Int32, retransmissions: Int32) {
+    package init(
+        silence: Duration, probes: Int32, retransmissions: Int32, deliveredBytes: UInt64, emptySegments: UInt32
+    ) {
+        self.deliveredBytes = deliveredBytes
+        self.emptySegments = emptySegments
         self.silence = silence
         self.probes = probes
         self.retransmissions = retransmissions
@@ -62,16 +72,18 @@ package struct BorrowedConnection: Hashable, Sendable {
 
     /// Nil if either end has closed the connection.
     package func read() -> KeepaliveReading? {
-        var info = tcp_info()
+        var info = phi_tcp_info()
         var size = socklen_t(MemoryLayout.size(ofValue: info))
         let established: UInt8 = 1  // netinet/tcp.h
         // In this order, a right cookie shows that the figures are those of this connection.
         guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0,
-            Self.cookie(of: descriptor) == cookie, info.tcpi_state == established
+            Self.cookie(of: descriptor) == cookie, info.head.tcpi_state == established
         else { return nil }
         return KeepaliveReading(
-            silence: .milliseconds(min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv)),
-            probes: Int32(info.tcpi_probes), retransmissions: Int32(info.tcpi_retransmits))
+            silence: .milliseconds(min(info.head.tcpi_last_data_recv, info.head.tcpi_last_ack_recv)),
+            probes: Int32(info.head.tcpi_probes), retransmissions: Int32(info.head.tcpi_retransmits),
+            deliveredBytes: info.tail.bytes_acked &+ info.tail.bytes_received,
+            emptySegments: info.tail.segs_in &- info.tail.data_segs_in)
     }
 
     /// Sets `idle` and `count`. If the connection has been silent for `idle` already, the kernel sends a probe at once.

@@ -8,6 +8,10 @@ import PhiPlatform
 /// may lose packets. While the kernel repeats unacknowledged data, such as the answer to a ping of ZeroMQ, it sends no probes, and the
 /// repetitions count as tries instead.
 ///
+/// Not every packet is an answer. If only the packets towards the machine are lost, it keeps repeating its last data, and the kernel
+/// then restarts its silence and its count of probes. Only an acknowledgement without data, or progress of the stream, shows that the
+/// link works in both directions.
+///
 /// The connection must close when it would have closed anyway, because a closing is evidence against its node. But the kernel counts the
 /// unanswered probes of an inquiry with its own, and forgets them only at the next acknowledgement. With its former options, the
 /// connection would close at the first regular probe. So after unanswered tries, the inquiry sets options under which the kernel's
@@ -82,7 +86,8 @@ struct HostInquiry {
             phase = hasChangedOptions ? .following(rounds: 0) : .over
             return Step(options: hasChangedOptions && wasHeard(reading) ? stopAsking(reading) : nil)
         case .asking(let rounds, let earlier):
-            if wasHeard(reading) { return Step(options: stopAsking(reading), answers: true) }
+            if hasAnswered(reading) { return Step(options: stopAsking(reading), answers: true) }
+            let earlier = min(earlier, reading.tries)
             let hasTriedEnough = reading.tries >= Self.minTries && reading.tries > earlier
             if hasTriedEnough, rounds >= Self.usualRounds || isAboutToClose {
                 return Step(options: stopAsking(reading), answers: false)
@@ -101,11 +106,18 @@ struct HostInquiry {
         let isHeard = wasHeard(reading)
         let isOver = reading.probes == 0 || rounds >= Self.maxRoundsOfFollowing
         phase = isOver ? .over : .following(rounds: rounds + 1)
-        guard isHeard || isOver else { return Step() }
-        return Step(options: resuming(after: reading), answers: isHeard ? true : nil)
+        guard isHeard || isOver || hasAnswered(reading) else { return Step() }
+        return Step(options: resuming(after: reading), answers: hasAnswered(reading) ? true : nil)
     }
 
-    /// It compares only the kernel's figures, so a pause of the detector cannot look like an answer.
+    /// The machine's own keepalive probes have no data either, but the kernel does not take them for a sign of life.
+    private func hasAnswered(_ reading: KeepaliveReading) -> Bool {
+        guard let last else { return false }
+        if reading.deliveredBytes != last.deliveredBytes { return true }
+        return reading.emptySegments != last.emptySegments && wasHeard(reading)
+    }
+
+    /// Whether any valid packet has arrived. It compares only the kernel's figures, so a pause of the detector cannot look like an answer.
     private func wasHeard(_ reading: KeepaliveReading) -> Bool {
         guard let last else { return false }
         return reading.silence < max(last.silence, Self.resolution) || reading.probes < last.probes

@@ -16,6 +16,8 @@ private struct ModelKernel {
     private(set) var sent: [Int] = []
     private var probes: Int32 = 0
     private var retransmissions: Int32 = 0
+    private var deliveredBytes: UInt64 = 0
+    private var emptySegments: UInt32 = 0
     private var timer: Int
     /// Nil unless data is unacknowledged.
     private var retransmissionTimer: Int?
@@ -30,7 +32,8 @@ private struct ModelKernel {
     func read(at now: Int) -> KeepaliveReading? {
         guard closedAt == nil else { return nil }
         return KeepaliveReading(
-            silence: .milliseconds(now - lastHeard), probes: probes, retransmissions: retransmissions)
+            silence: .milliseconds(now - lastHeard), probes: probes, retransmissions: retransmissions,
+            deliveredBytes: deliveredBytes, emptySegments: emptySegments)
     }
 
     mutating func apply(_ new: KeepaliveSchedule, at now: Int) {
@@ -39,7 +42,21 @@ private struct ModelKernel {
     }
 
     /// Data that acknowledges nothing new need not reset the count of probes.
-    mutating func receiveData(at now: Int) { if closedAt == nil { lastHeard = now } }
+    mutating func receiveData(at now: Int) {
+        guard closedAt == nil else { return }
+        lastHeard = now
+        deliveredBytes += 40
+    }
+
+    /// The other end repeats data that has arrived before. Its acknowledgement is valid, and acknowledges nothing new.
+    mutating func receiveRepetition(at now: Int) {
+        guard closedAt == nil else { return }
+        lastHeard = now
+        probes = 0
+    }
+
+    /// A keepalive probe of the other end lies before the window, so the kernel only counts it.
+    mutating func receiveProbe() { emptySegments += 1 }
 
     mutating func run(to end: Int) {
         while closedAt == nil, min(timer, retransmissionTimer ?? .max) <= end {
@@ -68,6 +85,7 @@ private struct ModelKernel {
     private mutating func send(at now: Int) {
         sent.append(now)
         guard isAnswered(now) else { return }
+        emptySegments += 1
         lastHeard = now
         probes = 0
         retransmissions = 0
@@ -84,6 +102,9 @@ private struct InquiryHistory {
     /// The detector stands still in this period.
     var pause = 0..<0
     var dataAt: Int?
+    /// When the other end repeats its last data, or sends its own probes.
+    var repetitions: Set<Int> = []
+    var foreignProbes: Set<Int> = []
     private(set) var answers: [(answers: Bool, at: Int)] = []
     private(set) var isOver = false
 
@@ -99,6 +120,8 @@ private struct InquiryHistory {
         for now in stride(from: 0, through: Self.end, by: 50) {
             kernel.run(to: now)
             if now == dataAt { kernel.receiveData(at: now) }
+            if repetitions.contains(now) { kernel.receiveRepetition(at: now) }
+            if foreignProbes.contains(now) { kernel.receiveProbe() }
             let instant = Instant(nanoseconds: Int64(now) * 1_000_000)
             if beginnings.contains(now) { inquiry.begin(at: instant) }
             guard let due = inquiry.nextLook, due <= instant, !pause.contains(now) else { continue }
@@ -180,6 +203,35 @@ private struct InquiryHistory {
         history.run()
         #expect(history.answers.map(\.answers) == [!isCut])
         #expect(history.answers.allSatisfy { $0.at - start <= (isCut ? 6000 : 2000) })
+    }
+
+    @Test(arguments: seeds) func `hears no answer on a link that works only towards the detector`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        let regular = try schedule(&random)
+        let kernel = ModelKernel(regular, hasDataInFlight: random.chance(0.2)) { _ in false }
+        var history = InquiryHistory(kernel, beginnings: (0...seed % 2).map { _ in time(below: .seconds(9), &random) })
+        // A kernel sends probes only while it has nothing to repeat.
+        if random.chance(0.8) {
+            let timeout = 150 + time(below: .seconds(1), &random)
+            history.repetitions = Set((1...Int.random(in: 1...8, using: &random)).map { timeout * ((1 << $0) - 1) })
+        } else {
+            history.foreignProbes = Set(stride(from: 0, to: 60_000, by: time(below: .seconds(3), &random)))
+        }
+        if random.chance(0.3) { history.pause = 3000..<3000 + time(below: .seconds(20), &random) }
+        var untouched = history
+        untouched.beginnings = []
+        history.run()
+        untouched.run()
+        #expect(history.isOver && history.answers.allSatisfy { !$0.answers })
+        if history.pause.isEmpty { #expect(history.kernel.closedAt == untouched.kernel.closedAt) }
+    }
+
+    @Test func `hears a busy connection, on which the kernel sends no probe`() throws {
+        let regular = try #require(Liveness.heartbeatListener.keepalive)
+        var history = InquiryHistory(ModelKernel(regular, hasDataInFlight: false) { _ in false }, beginnings: [200])
+        history.dataAt = 500
+        history.run()
+        #expect(history.answers.map(\.answers) == [true])
     }
 
     @Test func `takes the repetitions of unacknowledged data as tries`() throws {
