@@ -37,6 +37,9 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     private var endOfBody: [UInt8] = []
     private var (isRefused, isStream, isPing) = (false, false, false)
     private var isHeartbeat = false
+    private var isHead = false
+    /// Whether this handler has answered the last request itself. Later handlers must not answer it again.
+    private var hasAnswered = false
     /// Whether the present request says that no other one follows.
     private var isLastRequest = false
     /// Whether the present response says that the connection stays open.
@@ -73,7 +76,12 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !isRefused else { return }
+        guard !isRefused else {
+            if case .body(let bytes) = unwrapInboundIn(data) {
+                nextRead = table.discard(bytes.readableBytes, at: context.eventLoop.now)
+            }
+            return
+        }
         switch unwrapInboundIn(data) {
         case .head(var head):
             bodySize = 0
@@ -89,7 +97,11 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
                 close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
             }
             isPing = isHeartbeat || PingURL.Dialect(of: head.path) != nil
-            if isPing, head.headerFields[.expect]?.lowercased() == "100-continue" {
+            isHead = head.method == .head
+            if !isPing, let length = head.headerFields[.contentLength].flatMap({ UInt64($0) }), length > Self.maxSize {
+                return refuseAsTooLarge(context)
+            }
+            if head.expectsContinue {
                 context.writeAndFlush(wrapOutboundOut(.head(HTTPResponse(status: .continue))), promise: nil)
             }
             context.fireChannelRead(wrapInboundOut(.head(head)))
@@ -130,6 +142,10 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
     }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        guard !hasAnswered else {
+            promise?.fail(ChannelError.outputClosed)
+            return
+        }
         let channel = context.channel
         switch unwrapOutboundIn(data) {
         case .head(var head) where !isHeartbeat:
@@ -195,10 +211,16 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.fireErrorCaught(error)
     }
 
+    /// The rest of the body is read and discarded, because many clients look for a response only when they have sent it all.
     private func refuseAsTooLarge(_ context: ChannelHandlerContext) {
         isRefused = true
         table.count(.tooLarge)
-        context.close(promise: nil)
+        let failure = Failure(.contentTooLarge, .malformed, "the body is too large: send at most \(Self.maxSize) bytes")
+        write(context: context, data: wrapOutboundOut(.head(failure.response.head)), promise: nil)
+        if !isHead { context.write(wrapOutboundOut(.body(ByteBuffer(bytes: failure.json))), promise: nil) }
+        write(context: context, data: wrapOutboundOut(.end(nil)), promise: nil)
+        context.flush()
+        hasAnswered = true
     }
 
     private func close(_ channel: any Channel, after time: TimeAmount) {
@@ -207,5 +229,12 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
             table.count(.timeout)
             channel.close(promise: nil)
         }
+    }
+}
+
+extension HTTPRequest {
+    /// Whether the client waits for the status 100 before it sends its body (RFC 9110, section 10.1.1).
+    fileprivate var expectsContinue: Bool {
+        headerFields[.expect]?.lowercased().split { $0 == "," || $0.isWhitespace }.contains("100-continue") ?? false
     }
 }

@@ -82,7 +82,8 @@ package final class HTTPServer: Sendable {
         return HTTP1Channel(
             responder: { (request, writer: consuming ResponseWriter, channel) in
                 let url = PingURL(request.head.path)
-                let hasBody = request.method == .post || url != nil && request.head.announcesBody
+                // No response begins before the end of a body, so one that is too large can still be refused.
+                let hasBody = request.method == .post || request.head.announcesBody
                 let body = hasBody ? Array(buffer: try await request.body.collect(upTo: size)) : []
                 let isHealthCheck = ["/livez", "/readyz"].contains(request.head.path)
                 connections.noteRequest(on: channel, isBrief: url != nil || isHealthCheck)
@@ -92,7 +93,7 @@ package final class HTTPServer: Sendable {
                             to: request.head, at: url, body: body, age: await channel.timeSinceLastByte,
                             from: Caller(of: channel))
                     } else {
-                        await routes.response(to: request.head, body: body, on: channel)
+                        await routes.response(to: request.head, body: request.method == .post ? body : [], on: channel)
                     }
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },

@@ -165,6 +165,52 @@ def test_a_client_of_http_1_0_gets_no_chunks_and_no_interim_answer(run, headers)
     assert Connection(detector, ping).answer() == (200, b"OK\n")
 
 
+def with_body(path, method, size, is_chunked, headers=""):
+    """The header and the body of a request."""
+    body = b"{}".ljust(size)
+    if not is_chunked:
+        return request(path, method, headers=f"{headers}Content-Length: {size}\r\n"), body
+    return request(path, method, headers=f"{headers}Transfer-Encoding: chunked\r\n"), b"%x\r\n%s\r\n0\r\n\r\n" % (size, body)
+
+
+ROUTES = [("/api/v1/pause", "POST"), ("/api/v1/what-if", "POST"), ("/api/v1/status", "GET"), ("/livez", "HEAD"), ("/api/v1/events", "GET"),
+          ("/metrics", "PUT"), ("/none", "POST")]
+
+
+@pytest.mark.parametrize("is_chunked", [False, True])
+def test_a_client_that_waits_for_the_status_100_gets_it_and_then_the_usual_answer(run, is_chunked):
+    detector = HTTPDetector(run)
+    for path, method in [*ROUTES, ("/beat/jobs/backup?every=1d", "POST"), ("/heartbeat/shop/web?every=1h", "POST")]:
+        usual = Connection(detector, b"".join(with_body(path, method, 16_384, is_chunked))).head()[0]
+        head, body = with_body(path, method, 16_384, is_chunked, "Expect: 100-Continue\r\n")
+        connection = Connection(detector, head)
+        assert connection.head()[0] == 100, path
+        connection.socket.sendall(body)
+        assert connection.head()[0] == usual != 413, path
+
+
+@pytest.mark.parametrize("is_chunked", [False, True])
+@pytest.mark.parametrize("size", [16_385, 3_000_000])
+def test_a_body_that_is_too_large_gets_one_answer_with_the_status_413(run, size, is_chunked):
+    detector = HTTPDetector(run)
+    for path, method in ROUTES:
+        for before in (b"", request("/livez")):
+            connection = Connection(detector, before + b"".join(with_body(path, method, size, is_chunked)))
+            assert not before or connection.answer()[0] == 200
+            status, body = connection.answer(method)
+            assert status == 413 and connection.input.read() == b"", path
+            assert method == "HEAD" or "16384 bytes" in json.loads(body)["error"]["message"]
+    assert detector.metric('phi_http_refusals_total{reason="too-large"}') == 2 * len(ROUTES)
+
+
+def test_a_client_is_not_asked_for_a_body_that_is_too_large(run):
+    detector = HTTPDetector(run)
+    connection = Connection(detector, with_body("/api/v1/pause", "POST", 20_000, False, "Expect: 100-continue\r\n")[0])
+    assert connection.answer()[0] == 413
+    connection.socket.shutdown(socket.SHUT_WR)
+    assert connection.input.read() == b""
+
+
 def test_the_answer_to_head_of_a_stream_has_no_body(run):
     connection = Connection(HTTPDetector(run), request("/api/v1/events", "HEAD"))
     assert connection.answer("HEAD")[0] == 200 and connection.input.read() == b""

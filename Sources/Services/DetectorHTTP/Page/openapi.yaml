@@ -651,7 +651,7 @@ components:
     Error:
       description: |
         400: invalid. 401: no valid token. 403: no right, or from another site. 404: no such node. 409: not possible now.
-        410: the events are gone. 421: another shard. 429: busy. 503: the detector is starting or stalled.
+        410: the events are gone. 413: the body is too large. 421: another shard. 429: busy. 503: the detector is starting or stalled.
       content:
         application/json: {schema: {$ref: "#/components/schemas/Refusal"}}
     Changed:
