@@ -35,22 +35,32 @@ package final class Transfers {
         fileprivate var unsent: ArraySlice<UInt8> = []
         fileprivate let errorText = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
         fileprivate let owner: Transfers
+        /// libcurl sets it before it sends the request, if `reportsConnection`.
+        private let isConnected = UnsafeMutablePointer<Bool>.allocate(capacity: 1)
+        private let reportsConnection: Bool
 
         fileprivate init(of owner: Transfers) {
             self.owner = owner
             errorText.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
+            isConnected.initialize(to: false)
+            reportsConnection = phi_curl_report_connection(easy, isConnected)
         }
         deinit {
             curl_multi_remove_handle(owner.handle, easy)
             curl_easy_cleanup(easy)
             curl_slist_free_all(list)
             errorText.deallocate()
+            isConnected.deallocate()
         }
 
         /// The status of the answer; 0 before it has arrived.
         package var status: Int { number(CURLINFO_RESPONSE_CODE) }
         /// Whether the server has accepted the connection, and any TLS or login, so that it may have seen the request.
-        package var wasConnected: Bool { number(CURLINFO_PRETRANSFER_TIME_T) > 0 }
+        ///
+        /// Only old versions of libcurl are asked for the time before the transfer. From 8.21 on, a failure sets that time too.
+        package var wasConnected: Bool {
+            reportsConnection ? isConnected.pointee : number(CURLINFO_PRETRANSFER_TIME_T) > 0
+        }
         /// Whether the server has accepted the TCP connection.
         package var wasReached: Bool { number(CURLINFO_CONNECT_TIME_T) > 0 }
         /// The status with which a proxy has answered the request for a tunnel; 0 without one.

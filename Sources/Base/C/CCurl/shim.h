@@ -1,4 +1,5 @@
 #include <curl/curl.h>
+#include <stdbool.h>
 #include <sys/socket.h>
 
 // Swift cannot call functions with a variable number of arguments.
@@ -26,6 +27,16 @@ static inline CURLcode phi_curl_set_header(CURL *transfer, curl_write_callback c
 // Before version 8.2, the name of this option had a third L. Later versions keep that name too.
 static inline CURLcode phi_curl_allow_refused_recipients(CURL *transfer) {
     return curl_easy_setopt(transfer, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
+}
+static inline int phi_curl_note_connection(void *flag, char *far, char *near, int far_port, int near_port) {
+    *(bool *)flag = true;
+    return 0;  // CURL_PREREQFUNC_OK
+}
+// Sets the flag once the connection, any TLS, and any login have succeeded. Returns false before version 7.80, which cannot do that.
+static inline bool phi_curl_report_connection(CURL *transfer, bool *flag) {
+    enum { PREREQFUNCTION = CURLOPTTYPE_FUNCTIONPOINT + 312, PREREQDATA = CURLOPTTYPE_OBJECTPOINT + 313 };
+    curl_easy_setopt(transfer, (CURLoption)PREREQDATA, flag);
+    return curl_easy_setopt(transfer, (CURLoption)PREREQFUNCTION, phi_curl_note_connection) == CURLE_OK;
 }
 // A program that is started meanwhile must not keep the connection open.
 static inline curl_socket_t phi_curl_open(void *context, curlsocktype purpose, struct curl_sockaddr *address) {

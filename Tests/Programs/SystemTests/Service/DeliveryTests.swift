@@ -9,7 +9,8 @@ extension SystemTests {
 
         @Test(.enabled(if: hasMailServer, withoutMailServer))
         func `reach a mail server as one thread, and report its refusals`() async throws {
-            try await TestBed.run("receivers/mail", parts: ["thread", "refusals", "put_off", "companies"])
+            try await TestBed.run(
+                "receivers/mail", parts: ["thread", "refusals", "put_off", "companies", "connections"])
         }
 
         @Test func `quote the reason of a receiver, stop the dead man's switch, and hide systemd from commands`()

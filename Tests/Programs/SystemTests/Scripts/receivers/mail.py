@@ -1,6 +1,7 @@
 """E-mail from a real detector to a real SMTP server, aiosmtpd."""
 import email
 import email.policy
+import hmac
 import json
 import logging
 import ssl
@@ -21,8 +22,8 @@ logging.getLogger("mail.log").setLevel(logging.CRITICAL)
 class MailServer:
     """Keeps the mails that it accepts. Each of `answers` is given to one mail instead, and `refused` has such answers by recipient."""
 
-    def __init__(self, run, tls):
-        """`tls` is "starttls", "smtps", or None. With TLS, it requires a login."""
+    def __init__(self, run, tls, without=()):
+        """`tls` is "starttls", "smtps", or None. With TLS, it requires a login, by a mechanism that is not among `without`."""
         self.mails, self.answers, self.refused, self.logins, port = [], [], {}, [], free_port()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         if not (run.folder / "ca.pem").exists():
@@ -32,7 +33,8 @@ class MailServer:
         (run.folder / "password").write_text(PASSWORD + "\n")
         options = {"starttls": {"tls_context": context, "require_starttls": True, "auth_required": True},
                    "smtps": {"ssl_context": context, "auth_require_tls": False}, None: {"auth_require_tls": False}}[tls]
-        controller = Controller(self, hostname="127.0.0.1", port=port, authenticator=self.authenticate, ready_timeout=60, **options)
+        controller = Controller(self, hostname="127.0.0.1", port=port, authenticator=self.authenticate, ready_timeout=60,
+                                auth_exclude_mechanism=without, **options)
         controller.start()
         run.callback(controller.stop)
         self.item = {"email": f"{'smtps' if tls == 'smtps' else 'smtp'}://127.0.0.1:{port}", "from": "Phi <phi@example.org>",
@@ -156,4 +158,27 @@ def companies(run):
     until("the advice", lambda: "smtps://" in site.phi("status"))
 
 
-Run(__doc__).main(thread, refusals, put_off, companies)
+class ChallengingServer(MailServer):
+    """Also offers CRAM-MD5 (RFC 2195)."""
+
+    async def auth_CRAM__MD5(self, server, _arguments):
+        challenge = b"<1.2@example.org>"
+        expected = "phi " + hmac.new(PASSWORD.encode(), challenge, "md5").hexdigest()
+        return AuthResult(success=await server.challenge_auth(challenge) == expected.encode(), handled=False)
+
+
+def connections(run):
+    """a server that offers only CRAM-MD5 gets its mail, and a closed port and a port without TLS are explained"""
+    server, plain = ChallengingServer(run, "starttls", without=["PLAIN", "LOGIN"]), MailServer(run, None)
+    closed = plain.item | {"email": f"smtp://127.0.0.1:{free_port()}", "name": "closed"}
+    mistaken = plain.item | {"email": plain.item["email"].replace("smtp", "smtps"), "name": "mistaken", "to": "db@example.org"}
+    site = Site(run, *configuration(server.item | {"name": "challenging", "to": "ops@example.org"}, closed, mistaken))
+    site.up("db/a")
+    site.end("db/a")
+    status = until("both failures", lambda: "closed fails" in (text := site.phi("status")) and "mistaken fails" in text and text)
+    assert "connect to server" in status and "does not expect TLS" in status, status
+    until("the mail", lambda: server.mails or "challenging fails" in site.phi("status"))
+    assert len(server.mails) == 1, site.phi("status")
+
+
+Run(__doc__).main(thread, refusals, put_off, companies, connections)
