@@ -60,8 +60,8 @@ class Sender:
         context = run.enter_context(zmq.Context())
         self.link = context.socket(zmq.PUB)
         self.link.linger = 0
-        if declaration == "metadata":
-            self.link.setsockopt(95, b"X-Phi-Carrier:relay")
+        if declaration not in (None, "target"):
+            self.link.setsockopt(95, f"{declaration}:relay".encode())
         self.link.connect(endpoint)
         self.sends_targets = declaration == "target"
         thread = threading.Thread(target=self.send)
@@ -146,7 +146,7 @@ def test_a_relay_that_fails_is_one_alert_with_its_address(run, ending):
     assert len(messages(run, "opened")) == 2
 
 
-@pytest.mark.parametrize("declaration", [None, "metadata", "target"])
+@pytest.mark.parametrize("declaration", [None, "X-Phi-Carrier", "X-pHI-carRier", "target"])
 def test_only_a_sender_that_declares_itself_is_a_carrier(run, declaration):
     watcher = detector(run, "--state=state", endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
     sender = Sender(run, watcher.endpoints["heartbeats"], declaration)

@@ -10,6 +10,7 @@ struct ConnectionIntake {
     private static let ofAgent = ConnectionID(socket: 1, descriptor: -1)
 
     var table = Connections()
+    private var handshakes = CarrierHandshakes()
     /// Whether the thread that sends within this process is a gossip agent. The detector's own prober is no carrier.
     private let hasAgent: Bool
 
@@ -47,7 +48,7 @@ struct ConnectionIntake {
         table.carriers.noteFrame(at: id)
         let isDeclaring = hasTarget && !table.carriers.contains(id)
         guard isDeclaring || !table.isKnown(key, at: id) else { return false }
-        var sender = Self.sender(of: message, at: id, hasKeys: hasKeys)
+        var sender = self.sender(of: message, naming: key, at: id, hasKeys: hasKeys)
         if hasTarget { sender.isCarrier = true }
         table.note(key, at: id, from: sender)
         return sender.address != nil
@@ -56,16 +57,17 @@ struct ConnectionIntake {
     mutating func note(
         pingOf job: NodeKey, in message: borrowing some IncomingFrame & ~Copyable, at id: ConnectionID, hasKeys: Bool
     ) {
-        table.note(pingOf: job, at: id, from: Self.sender(of: message, at: id, hasKeys: hasKeys))
+        let sender = self.sender(of: message, naming: job, at: id, hasKeys: hasKeys)
+        table.note(pingOf: job, at: id, from: sender)
     }
 
-    private static func sender(of message: borrowing some IncomingFrame & ~Copyable, at id: ConnectionID, hasKeys: Bool)
-        -> Connections.Sender
-    {
-        guard id != ofAgent else { return Connections.Sender(isCarrier: true) }
+    private mutating func sender(
+        of message: borrowing some IncomingFrame & ~Copyable, naming key: NodeKey, at id: ConnectionID, hasKeys: Bool
+    ) -> Connections.Sender {
+        guard id != Self.ofAgent else { return Connections.Sender(isCarrier: true) }
         return Connections.Sender(
             address: message.property("Peer-Address") ?? "localhost", key: hasKeys ? message.peer?.key : nil,
-            isCarrier: message.property(CarrierDeclaration.property).flatMap(CarrierDeclaration.init) != nil)
+            isCarrier: handshakes.declaresCarrier(message, naming: key, at: id))
     }
 
     /// A node is heard by HTTP, or by the detector's own probes.
@@ -80,6 +82,7 @@ struct ConnectionIntake {
         _ changes: [Connections.Change], to fleet: inout WatchedFleet, isDrained: Bool, isReliable: Bool,
         at now: Instant
     ) {
+        handshakes.note(changes)
         let closed = table.update(after: changes, isDrained: isDrained, at: now) { fleet.detector.knows($0) }
         for report in table.carriers.dequeue(at: now, hasCarrier: { fleet.detector.hasCarrier($0) }) {
             fleet.apply(.carrier(report, at: now))
