@@ -41,7 +41,7 @@ package struct HTTPAnswer: Sendable {
     /// It holds once the answer is decided, or has ended.
     package var verdict: Verdict {
         switch head {
-        case nil: return .end(.failure("the answer has no status"))
+        case nil: return .end(.failure("the answer ends within its headers"))
         case .follow(let url): return .follow(url)
         case .failure(let reason): return .end(.failure(reason))
         case .success(let warning):

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiCCurl
 import PhiCurl
+import PhiEventLoop
 import PhiPlatform
 import PhiProbes
 
@@ -95,15 +96,36 @@ final class HTTPChecks {
     private static func addSecrets(of check: HTTPCheck, to transfer: ProbeTransfer) {
         var lines = check.headerLines
         // A request may have only one header with cookies. libcurl joins those of this option with those that it has received.
-        let hasReceivedCookies = transfer.request.redirect?.cookies.isEmpty == false
-        if hasReceivedCookies, let index = lines.firstIndex(where: { $0.lowercased().hasPrefix("cookie: ") }) {
-            let stated = lines.remove(at: index).dropFirst("cookie: ".count)
-            phi_curl_set_pointer(transfer.easy, CURLOPT_COOKIE, String(stated))
+        if let redirect = transfer.request.redirect, !redirect.cookies.isEmpty,
+            let index = lines.firstIndex(where: { $0.lowercased().hasPrefix("cookie: ") })
+        {
+            let renewed = namesOfCookies(sentWith: redirect, of: check)
+            let stated = lines.remove(at: index).dropFirst("cookie: ".count).split(separator: ";")
+            let kept = stated.map { $0.drop(while: \.isWhitespace) }.filter {
+                !renewed.contains($0.prefix { $0 != "=" })
+            }
+            if !kept.isEmpty { phi_curl_set_pointer(transfer.easy, CURLOPT_COOKIE, kept.joined(separator: "; ")) }
         }
         phi_curl_set_pointer(transfer.easy, CURLOPT_HTTPHEADER, transfer.list(of: lines))
         guard let credentials = check.credentials else { return }
         phi_curl_set_pointer(transfer.easy, CURLOPT_USERNAME, credentials.user)
         phi_curl_set_pointer(transfer.easy, CURLOPT_PASSWORD, credentials.password)
+    }
+
+    /// The received cookies that libcurl adds to a request. It compares their domains with a stated header `Host`, if there is one.
+    private static func namesOfCookies(sentWith redirect: HTTPRedirect, of check: HTTPCheck) -> Set<Substring> {
+        let url = redirect.url
+        let statedHost = check.headers.first { $0.name.lowercased() == "host" && !$0.value.isEmpty }?.value
+        let place = url.text.dropFirst("\(url.scheme)://".count)
+        let authority = statedHost?[...] ?? place.prefix { $0 != "/" }.split(separator: "@").last ?? ""
+        let host =
+            authority.hasPrefix("[") ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" }
+        let path = place.drop { $0 != "/" }.prefix { $0 != "?" && $0 != "#" }
+        let now = WallClock.now / 1_000_000_000
+        let sent = redirect.cookies.compactMap(ReceivedCookie.init).filter {
+            $0.isSent(to: host.lowercased(), path: path, isSecure: url.scheme == "https", atUnixSeconds: now)
+        }
+        return Set(sent.map(\.name))
     }
 
     /// - Returns: How the probe ended, if it did at once.

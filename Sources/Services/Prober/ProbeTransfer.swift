@@ -80,7 +80,7 @@ final class ProbeTransfer {
         grpc?.read(header: String(decoding: line, as: UTF8.self))
         guard http?.hasHead == false else { return }
         let name = "location:"
-        if line.allSatisfy(\.isBlank) {
+        if line.elementsEqual("\r\n".utf8) || line.elementsEqual("\n".utf8) {
             // An interim answer, such as 103, precedes the real one.
             if status >= 200 { readHead() }
             location = nil
@@ -92,7 +92,7 @@ final class ProbeTransfer {
     }
 
     private func readHead() {
-        http?.read(status: status, location: location.map { HTTPLocation($0, relativeTo: url) })
+        http?.read(status: status, location: location.map { HTTPLocation($0, relativeTo: url, ownHost: request.host) })
         reportDecision()
     }
 
@@ -128,8 +128,6 @@ final class ProbeTransfer {
     /// What follows from the answer.
     var ending: HTTPChecks.Ending {
         if let grpc { return .outcome(grpc.outcome(status: status)) }
-        // A server may close the connection without the empty line after its headers.
-        if http?.hasHead == false { readHead() }
         switch http?.verdict {
         case .end(let outcome): return .outcome(outcome)
         case .follow(let url):
@@ -161,7 +159,9 @@ extension HTTPLocation {
     private static let allowSpace: UInt32 = 1 << 11
 
     /// Resolves the value of the header as libcurl does when it follows a redirect by itself.
-    fileprivate init(_ value: [UInt8], relativeTo base: String) {
+    ///
+    /// - Parameter ownHost: The host that the probe asked first. An address has many spellings, and the location gets this one.
+    fileprivate init(_ value: [UInt8], relativeTo base: String, ownHost: String) {
         let parts = curl_url()
         defer { curl_url_cleanup(parts) }
         func part(_ name: CURLUPart, flags: Int32 = 0) -> String? {
@@ -180,6 +180,8 @@ extension HTTPLocation {
         guard host == written || curl_url_set(parts, CURLUPART_HOST, host, 0) == CURLUE_OK else { return }
         guard let text = part(CURLUPART_URL) else { return }
         let port = part(CURLUPART_PORT, flags: CURLU_DEFAULT_PORT).flatMap { UInt16($0) }
-        self = .url(URL(text, scheme: scheme, host: host.filter { $0 != "[" && $0 != "]" }, port: port))
+        let bare = host.filter { $0 != "[" && $0 != "]" }
+        let isOwnAddress = InternetAddress(bare).map { $0 == InternetAddress(ownHost) } ?? false
+        self = .url(URL(text, scheme: scheme, host: isOwnAddress ? ownHost : bare, port: port))
     }
 }

@@ -17,6 +17,7 @@ class Site(http.server.ThreadingHTTPServer):
     request_queue_size = 256
 
     def __init__(self, run, answer, address="127.0.0.1", is_secure=False, port=None):
+        self.address_family = socket.AF_INET6 if ":" in address else socket.AF_INET
         super().__init__((address, port or free_port()), Request)
         self.answer = answer
         self.port = self.server_address[1]

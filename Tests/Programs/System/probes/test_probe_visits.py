@@ -1,6 +1,8 @@
 """A URL is judged as a visitor would find it."""
+import contextlib
 import gzip
 import random
+import socket
 import subprocess
 import threading
 import zlib
@@ -132,6 +134,65 @@ def test_secrets_go_only_to_the_own_server_and_up_to_https(run):
     until("all probes", lambda: len(secrets) == len(ways), detector.program)
     allowed = [("http", "http"), ("http", "https"), ("http", "https2"), ("https", "https"), ("https", "http", "https")]
     assert secrets == {way: [way in allowed] * 3 for way in ways}
+
+
+def test_a_cookie_that_the_server_sets_replaces_the_stated_one_where_it_applies(run):
+    attributes = {"": True, "; Path=/": True, "; Path=/; HttpOnly": True, "; Max-Age=3600": True, "; Path=/shop/cart": True,
+                  "; Path=/shop/car": False, "; Path=/other": False, "; Max-Age=0": False, "; Domain=example.org": False}
+    cases = [(text, host, is_replaced) for text, is_replaced in attributes.items() for host in ("", "Shop.test:80")]
+    seen = {}
+
+    def answer(request):
+        path, number = request.path.split("?")
+        if path == "/shop/login":
+            return 302, [("Location", f"cart?{number}"), ("Set-Cookie", "visit=new" + cases[int(number)][0])], b""
+        seen[cases[int(number)]] = sorted("; ".join(request.headers.get_all("Cookie")).split("; "))
+        return 200, [], b""
+
+    site = Site(run, answer)
+    targets = [{"node": str(number), "url": f"{site.url}/shop/login?{number}", "headers": {"Cookie": "key=1; visit=old", "Host": host}}
+               for number, (_, host, _) in enumerate(cases)]
+    detector = ProbingDetector(run, targets)
+    until("all probes", lambda: len(seen) == len(cases), detector.program)
+    assert seen == {case: ["key=1", "visit=new" if case[2] else "visit=old"] for case in cases}
+
+
+@pytest.mark.usefixtures("own_network")
+def test_each_spelling_of_an_address_is_the_same_host(run):
+    spellings = ["::1", "0:0:0:0:0:0:0:1", "::0001", "::0.0.0.1"]
+    secrets = {}
+
+    def answer(request):
+        _, number, step = request.path.split("/")
+        if step == "first":
+            return 302, [("Location", cases[int(number)][1] + f"/{number}/last")], b""
+        secrets[number] = "X-Key" in request.headers
+        return 503, [], b""
+
+    site = Site(run, answer, "::1")
+    places = ["", *(f"http://[{host}]:{site.port}" for host in spellings)]
+    cases = [(host, place) for host in spellings for place in places]
+    settings = {"every": "200ms", "follow_redirects": False, "headers": {"X-Key": "1"}}
+    detector = ProbingDetector(run, [{"node": str(number), "url": f"http://[{host}]:{site.port}/{number}/first"} | settings
+                                     for number, (host, _) in enumerate(cases)])
+    assert not any(detector.verdicts(len(cases)).values())
+    assert secrets == {str(number): True for number in range(len(cases))}
+
+
+def test_an_answer_that_ends_within_its_headers_is_a_failure(run):
+    whole = b"HTTP/1.1 200 OK\r\nServer: shop\r\n\r\n"
+    listener = run.enter_context(socket.create_server(("127.0.0.1", free_port()), backlog=256))
+
+    def serve():
+        while listener.fileno() >= 0:
+            with contextlib.suppress(OSError, IndexError), listener.accept()[0] as link:
+                link.sendall(whole[:int(link.recv(4096).split()[1][1:])])
+
+    threading.Thread(target=serve, daemon=True).start()
+    url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+    sizes = range(len(whole) + 1)
+    detector = ProbingDetector(run, [{"node": str(size), "url": f"{url}/{size}", "every": "500ms"} for size in sizes])
+    until("the verdicts", lambda: detector.verdicts(len(sizes)) == {str(size): size == len(whole) for size in sizes}, detector.program)
 
 
 def test_a_probe_of_kubernetes_keeps_the_rule_of_kubelet(run):
