@@ -29,6 +29,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case machine  // follows the manual under a real systemd in two QEMU guests; it needs root, and has no short form
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
+    case newest  // runs tests with the newest libcurl, c-ares, Python, and pyzmq; it needs root, and has no short form
     case packages  // tries the Debian packages and the wheel; in full in new systems, and also the container image
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez

@@ -49,7 +49,7 @@ class Soaks(unittest.TestCase):
 
     def test_each_soak_selects_its_tests(self):
         names = {line.split()[0] for line in soak("--list").splitlines()}
-        for name in names - {"machine", "packages", "fuzz", "workflows"}:
+        for name in names - {"machine", "newest", "packages", "fuzz", "workflows"}:
             self.assertRegex(soak(name, "--short"), r"--filter \w+\.swift")
         self.assertIn("InstallationTests.swift", soak("twins"))
         self.assertIn("ColdStartTests.swift", soak("cold-start", "--short"))

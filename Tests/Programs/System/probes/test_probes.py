@@ -101,7 +101,7 @@ def test_certificates_bodies_and_headers_count(run):
                "redirected": f"url: '{site}/moved', ca_file: site.crt, expect: UP",
                "admitted": f"url: '{site}/private', ca_file: site.crt, headers: {{X-Key: sesame}}"}
     failing = {"unknown": (f"url: '{site}/health'", "certificate"),
-               "misnamed": (f"url: 'https://127.0.0.1:{port}/health', ca_file: site.crt", "127.0.0.1"),
+               "misnamed": (f"url: 'https://127.0.0.1:{port}/health', ca_file: site.crt", "subject name"),
                "changed": (f"url: '{site}/health', ca_file: site.crt, expect: DOWN", 'the body lacks "DOWN"'),
                "refused": (f"url: '{site}/private', ca_file: site.crt", "status 403")}
     items = working | {name: item for name, (item, _) in failing.items()}
