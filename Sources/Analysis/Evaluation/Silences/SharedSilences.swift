@@ -62,6 +62,11 @@ struct SharedSilences: Sendable {
         silenceOfMember[suspicion].flatMap { members[$0, default: []].count > 1 ? $0 : nil }
     }
 
+    /// The suspicion that counts in place of this one, which may be the same.
+    func representative(of suspicion: SuspicionID) -> SuspicionID {
+        silenceOfMember[suspicion].flatMap { members[$0]?.first } ?? suspicion
+    }
+
     /// Keeps only the first alert of each silence.
     func merging(_ alerts: [PastAlert]) -> [PastAlert] {
         var seen: Set<Range<Int64>> = []
