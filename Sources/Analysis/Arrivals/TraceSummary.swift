@@ -108,6 +108,8 @@ package struct TraceSummary: Hashable, Sendable {
     /// The most frequent of the rows that did not.
     package var leftOut: [LeftOut] = []
     package var unused: [UnusedColumn] = []
+    /// Values that counted as heartbeats, although they may be failures. The column has no name if each column is a node.
+    package var unknownStatuses: UnusedColumn?
     /// In order of their first heartbeats, and then those that have never answered.
     package var nodes: [NodePace] = []
     /// Arrivals that are duplicates or out of order, from which detectors learn nothing.
@@ -123,13 +125,38 @@ package struct TraceSummary: Hashable, Sendable {
     package var doubts: [String] = []
     /// Lesser doubts.
     package var remarks: [String]
-    package var warnings: [String] { doubts + remarks }
+    package var warnings: [String] {
+        let advice = "name the statuses of success with --success-values, or use --status-column none"
+        return doubts + remarks
+            + (unknownStatusClause.map { ["\($0), and counted such rows as heartbeats: \(advice)"] } ?? [])
+    }
 
     package init(file: String, format: String, title: String, remarks: [String]) {
         self.file = file
         self.format = format
         self.title = title
         self.remarks = remarks
+    }
+
+    /// Says which values may be failures; nil if Phi knows all statuses.
+    package var unknownStatusClause: String? {
+        guard let unknown = unknownStatuses else { return nil }
+        let values =
+            unknown.values.map { quoted($0.text) } + (unknown.different > unknown.values.count ? ["others"] : [])
+        let place = unknown.column.isEmpty ? "the columns of the nodes" : "the column \(quoted(unknown.column))"
+        return "Phi does not know whether \(values.joined(separator: " or ")) in \(place) means a failure"
+    }
+
+    /// Warns of a node that seems to be silent for years. A device without a battery for its clock starts in 1970 or 2000.
+    package mutating func checkClocks() {
+        let year = 365 * 86_400.0
+        guard let node = nodes.first(where: { $0.longestGap > year && $0.longestGap > 1000 * ($0.usualGap ?? year) })
+        else {
+            return
+        }
+        remarks.append(
+            "\(quoted(node.name)) is silent for \(counted(Int(node.longestGap / year), "year")): "
+                + "if it wrote the earlier rows before its clock was set, remove them")
     }
 
     /// Says which lines of a log were taken for heartbeats; nil if there was no choice.

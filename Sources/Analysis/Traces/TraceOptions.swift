@@ -9,7 +9,7 @@ package struct TraceOptions: Sendable {
     package var unit: TimeUnit?
     /// One column, or that of the date and that of the time of day with a comma between them.
     package var timeColumn: String?
-    /// One column, or several with commas between them; or `headers` if each column is a node.
+    /// One column, or several with commas between them; `headers` or `headers:web,db` if each column is a node.
     package var nodeColumn: String?
     package var sequenceColumn: String?
     package var statusColumn: String?

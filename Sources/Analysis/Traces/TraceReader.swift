@@ -53,6 +53,7 @@ package struct TraceReader: ~Copyable {
                     + "as duplicate or out of order: --sequence-column none keeps them")
         }
         summary.nodes = rows.addingUnanswered(to: paces)
+        summary.checkClocks()
         summary.checkPace(copies: copies, plan: rows.plan)
         if let (one, other) = NodeNames.lookalikes(among: nodes) {
             summary.remarks.append(

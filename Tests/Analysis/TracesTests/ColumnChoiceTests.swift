@@ -98,7 +98,7 @@ import Testing
         (MadeTable("time,node") { "\($0.milliseconds),\($0.name)" }, "--unit"),
         (MadeTable("time,host") { "1.74222E+09,\($0.name)" }, "the interval is 0"),
         (MadeTable("time,host") { "\($0.written("%F %H:%M")),\($0.name)" }, "too few digits"),
-        (MadeTable("time,source") { "\($0.iso),10.0.0.1:\(5000 + $0.row)" }, "120 nodes"),
+        (MadeTable("time,source") { "\($0.iso),10.0.0.1:\(5000 + $0.row)" }, "--node-column"),
         (MadeTable("time,host,sensor") { "\($0.iso),\($0.name),s\($0.number % 2)" }, "--node-column"),
         (MadeTable("time,host,status") { "\($0.iso),\($0.name),\($0.number < 30 ? 1 : 0)" }, "--status-column"),
         (MadeTable(nil) { "\($0.iso),\($0.name),\($0.number < 30)" }, "--status-column"),

@@ -110,7 +110,7 @@ import Testing
 
     @Test func `may name the node in a message`() {
         let table = MadeTable("@timestamp,@message") { "\($0.iso),heartbeat from \($0.name): number \($0.number)" }
-        #expect(table.read().says("--node-column @message:3"))
+        table.read().expect()
         table.read(TraceOptions(nodeColumn: "@message:3")).expect()
     }
 

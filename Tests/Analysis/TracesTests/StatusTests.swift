@@ -50,7 +50,13 @@ import Testing
         let table = MadeTable("time,host,status") {
             "\($0.iso),\($0.name),\($0.number < 30 ? "up" : ["down", "roto"][$0.number % 2])"
         }
-        #expect(table.read().says(#""roto" (15 rows)"#))
+        #expect(table.read().says(#"whether "roto" in the column "status""#))
+    }
+
+    @Test(arguments: ["battery_ok", "gps_available", "crc_error"], [("1", "0"), ("true", "false")])
+    func `is not in a column about something else`(name: String, values: (String, String)) {
+        let reading = Self.table(name, values.0, values.1).read()
+        #expect(reading.rows.count == 120 && reading.summary?.columns?.status == nil)
     }
 
     @Test func `may be a failure in a second column`() {
@@ -62,7 +68,7 @@ import Testing
 
     @Test func `is doubted for a word that only the rows outside the sample have`() {
         let rows = (0..<24_100).map { "\(1_742_216_707 + $0),\($0 == 24_001 ? "roto" : "up")\n" }
-        #expect(Reading("time,status\n" + rows.joined()).says(#""roto" (1 row)"#))
+        #expect(Reading("time,status\n" + rows.joined()).says(#"whether "roto" in"#))
     }
 
     @Test(arguments: [",", " "]) func `may be a negative number that a node has only at times`(separator: String) {

@@ -217,7 +217,8 @@ def test_a_printed_command_mends_a_misreading_and_keeps_each_lasting_node(run, s
     else:
         lines = ["time,type"] + [f"{stamp(interval * number)},{node}" for number in range(200) for node in nodes]
     _, said = replay(run, lines)
-    assert commands(said) or has_visitors
+    if not has_visitors:
+        assert heartbeats(replay(run, None, *re.search(r"use (--node-column \w+)", said)[1].split())[0]) == truth
     assert not (commands(said) and has_irregular_node)
     for options in commands(said):
         assert heartbeats(replay(run, None, *options)[0]) == truth
@@ -259,6 +260,32 @@ def test_an_advised_wait_spares_false_alerts_and_no_outage(run, seed):
                 outlasting.add(event["node"])
             began[event["node"]] = time
     assert outlasting == {"gone"}
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_the_advice_counts_the_false_alerts_of_the_report(run, seed):
+    """Nodes behind one link are silent together, long enough to alert and too briefly for an outage."""
+    chance = random.Random(seed)
+    starts = chance.sample(range(300, 3000, 300), seed)
+    silent = {start + step for start in starts for step in range(6)}
+    times = {node: [5 * number + index / 10 for number in range(3000) if number not in silent]
+             for index, node in enumerate(NAMES[:chance.randint(2, 5)])}
+    report, said = replay(run, reports("table", times, chance))
+    assert report["outages"] == 0 and (report["alerts"] > 0) == (seed > 0)
+    advised = re.search(r"(\d+) (?:false alerts? may be chance|alerts would have been false)", said)
+    assert ("no node would have caused a false alert" in said) == (report["alerts"] == 0)
+    assert not advised or int(advised[1]) == report["alerts"]
+
+
+@pytest.mark.parametrize("header", [None, "time,host,estado", "time,host,status"])
+@pytest.mark.parametrize("usual", ["Activo", "UP"])
+def test_an_unknown_status_is_in_the_answer_in_place_of_no_outages(run, header, usual):
+    layout = (header, lambda time, node, ok: f"{time},{node},{usual if ok else 'Parado'}")
+    _, said = replay(run, checks(layout, {"attic": range(100, 130), "porch": []}))
+    for text in said, page(run):
+        assert "no outages" not in text and re.search(r'The outages are unknown, because .*"Parado"', text)
+    _, said = replay(run, None, "--success-values", usual)
+    assert "Phi found 1 outage." in said and "does not know" not in said
 
 
 @pytest.mark.parametrize("returns", [False, True])

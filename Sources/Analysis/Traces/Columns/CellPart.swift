@@ -1,5 +1,5 @@
 /// The part of a column's cells that is read.
-struct CellPart: Equatable {
+struct CellPart: Hashable {
     let column: Int
     /// The position of a word, from 1; nil for the whole cell.
     var word: Int?

@@ -85,7 +85,7 @@ struct ColumnName {
     var isSending: Bool { has(Self.sendings) && !isArrival }
 
     var node: Hint {
-        guard !has(Self.destinations) else { return .against }
+        guard !has(Self.destinations), metric == nil else { return .against }
         let named = words.filter { !$0.isNumeral }
         guard let last = named.last else { return .none }
         if Self.nodes.contains(last) { return .plain }
@@ -101,6 +101,13 @@ struct ColumnName {
         return Self.others.contains(last) || isStatus || has(Self.roundTrips) || unit != nil ? .against : .none
     }
 
+    /// Whether it is like `node`, `hostname`, or `host.id`.
+    var isPlainlyNodes: Bool {
+        let rest = words.filter { !Self.labels.contains($0) }
+        return rest.count == 1 && ["node", "nodes", "host", "hosts", "hostname"].contains(rest[0])
+    }
+    var isPosition: Bool { has(Self.positions) && metric == nil }
+
     /// Whether it is what a check was sent to.
     var isDestination: Bool { has(Self.destinations) && !has(Self.relays) && !lastWord(in: Self.others) }
 
@@ -115,7 +122,9 @@ struct ColumnName {
     var isStatus: Bool {
         // An `area_code` is none.
         guard words.last != "code" else { return words.dropLast().last.map(Self.codes.contains) ?? true }
-        return lastWord(in: Self.statuses) || isSuccess || isFailure || isLoss
+        // A `battery_ok` is about something else than the check.
+        let isOfCheck = words.dropLast().allSatisfy { Self.checks.contains($0) || Self.nodes.contains($0) }
+        return lastWord(in: Self.statuses) || (isSuccess || isFailure) && isOfCheck || isLoss
     }
     /// Whether it may be the state of a device, which is alive in each of its states.
     var isState: Bool { words.last == "state" }
@@ -177,13 +186,19 @@ struct ColumnName {
             + "len size bytes version unit units measurement field metric event reason comment note request session "
             + "trace method count rssi snr table code")
 
+    private static let positions = set(
+        "lat latitude lon lng long longitude alt altitude elevation x y z position pos dist distance speed heading")
     private static let numbers = set("number no nr num")
     private static let counters = set("counter count cnt sn n i beat heartbeat tick packet pkt")
     private static let rowNumbers = set("id index idx row line frame no nr unnamed")
 
     private static let statuses = set(
-        "status state result outcome health code zustand estado état etat statut stato статус 状态")
+        "status state result outcome health code zustand estado estatus situación situação état etat statut stato статус 状态"
+    )
     private static let codes = set("status state result response resp http exit return error err health")
+    private static let checks = set(
+        "is was has last check probe ping request response packet packets http tcp icmp connection link network internet "
+            + "site health status test run job scrape error failure")
     private static let messages = set("message msg log text line raw body")
     private static let explanations = set("message msg text reason description")
     private static let successes = set(

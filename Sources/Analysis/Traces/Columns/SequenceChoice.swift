@@ -19,13 +19,15 @@ struct SequenceChoice {
             if options.nodeColumn == nil || nodes == [sample.fields.roles[.node]] { column = index }
             return
         }
-        let rows = TimedRow.sorted(time.times.prefix(sample.consecutive))
         let free = sample.guessable.filter { !time.taken.contains($0.index) && !nodes.contains($0.index) }
         let candidates = free.filter { $0.share { NumberStyle.wholeNumber($0) != nil } >= 0.5 }
             .sorted { $0.name.sequence > $1.name.sequence }
-        column = candidates.first { Steps($0, rows, nodes: node.codes).fit($0.name) }?.index
-        if let cells = candidates.first(where: { $0.index == column }), cells.name.sequence != .plain {
-            check(cells, Steps(cells, rows, nodes: node.codes))
+        for cells in candidates {
+            let steps = Steps(cells, time.rows, nodes: node.codes)
+            guard steps.fit(cells.name) else { continue }
+            column = cells.index
+            if cells.name.sequence != .plain { check(cells, steps) }
+            break
         }
         if column == nil, let named = free.first(where: { $0.name.sequence == .plain }) {
             warnings.append(

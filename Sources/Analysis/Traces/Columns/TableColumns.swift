@@ -2,7 +2,7 @@ import PhiArrivals
 
 /// The columns that were chosen from a table. They turn its rows into arrivals.
 struct TableColumns {
-    let others: OtherColumns
+    private let others: OtherColumns
     private var time: TimeColumn
     /// Reads the lines that are not selected, so that their gaps cause no warnings.
     private var timeOfOthers: TimeColumn
@@ -16,7 +16,6 @@ struct TableColumns {
     private let titles: [String]
     private let listed: [Int]
     private let headers: [[UInt8]]
-    let guesses: Plausibility.Guesses
     private let isStatusGuessed: Bool
     private let guessedSequence: String?
     private let doubts: [String]
@@ -32,24 +31,27 @@ struct TableColumns {
         (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
         timeOfOthers = times.arrival
         doubts = times.warnings + node.warnings + numbers.warnings
-        guesses = .init(node: node.isGuess && nodes.columns.count == 1, unit: time.isUnitAssumed)
         isStatusGuessed = options.statusColumn == nil && options.successValues.isEmpty
         guessedSequence = numbers.guessedTitle
         titles = sample.fields.names.indices.map(sample.title)
         listed = sample.listed
-        headers = sample.fields.names.map { Array($0.utf8) }
+        headers = zip(sample.fields.names, titles).map { Array(($0.isEmpty ? $1 : $0).utf8) }
         let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
         let statuses = try StatusChoice(sample, apartFrom: taken, node: node, options: options)
         status = statuses.status
         status?.isOfPings = sample.guessable.contains { $0.name.isRoundTrip && !$0.name.words.contains("response") }
         marks = statuses.marks
-        others = OtherColumns(
-            sample, apartFrom: taken.union([status?.column].compactMap(\.self)), time: times, node: node)
-        outcomes = StatusColumn(successValues: SuccessValues(options.successValues))
+        others = OtherColumns(sample, apartFrom: taken.union([status?.column].compactMap(\.self)), node: node)
+        outcomes = StatusColumn(
+            targets: nodes.columns.map(sample.column), successValues: SuccessValues(options.successValues))
     }
 
     /// The columns whose cells make the arrivals, apart from a status.
     var arrivalColumns: [Int] { time.columns + nodes.columns + (sent?.columns ?? []) + [sequence].compactMap(\.self) }
+
+    var isUnitAssumed: Bool { time.isUnitAssumed }
+    /// The nodes that have a column each, even if they never answer.
+    var targets: [[UInt8]] { if case .headers(let columns) = nodes { columns.map { headers[$0] } } else { [] } }
 
     /// Passes the arrivals of the present row to the intake.
     @inline(__always)
@@ -83,14 +85,11 @@ struct TableColumns {
         case .cells:
             guard !found.node.isEmpty else { return intake.drop(.noNode, fields) }
             try intake.add(found, of: records)
-        case .headers(let columns, let zeroFails):
+        case .headers(let columns):
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
-                let cell = fields[column]
-                let isReading = cell[0] < UInt8(ascii: "A") && !outcomes.hasSuccessValues
-                let fails = isReading ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
-                if fails {
-                    try intake.drop(found, as: .down, of: records)
+                if let failure = outcomes.failure(ofTarget: fields[column]) {
+                    try intake.drop(found, as: failure, of: records)
                 } else {
                     try intake.add(found, of: records)
                 }
@@ -130,7 +129,8 @@ struct TableColumns {
     /// Adds the columns, and the doubts about them, after the last row.
     func finish(_ summary: inout TraceSummary) {
         let times = time.columns
-        let statusColumn = status?.hasFailures == true ? status?.column : marks.usedColumn ?? status?.column
+        let known = status?.knowsValues == true ? status?.column : nil
+        let statusColumn = status?.hasFailures == true ? known : marks.usedColumn ?? known
         let used = Set(arrivalColumns + [statusColumn].compactMap(\.self))
         summary.columns = TraceSummary.Columns(
             time: times.map { titles[$0] }, node: nodes.columns.map { titles[$0] },
@@ -141,16 +141,9 @@ struct TableColumns {
         summary.unit = time.unit
         let marked = marks.usedColumn.map { titles[$0] }
         summary.unused = others.shown.filter { $0.column != marked }
-        if isStatusGuessed,
-            let title = summary.unused.map(\.column).first(where: { ColumnName($0).isStatus && !ColumnName($0).isState }
-            )
-        {
-            summary.remarks.append(
-                "Phi does not know which values in the column \(quoted(title)) are failures: use --status-column or --success-values"
-            )
-        }
-        summary.remarks +=
-            doubts + time.warnings + [outcomes.warning, status?.warning].compactMap(\.self)
+        let possible = isStatusGuessed ? others.possibleStatus(hasStatus: statusColumn != nil) : nil
+        summary.unknownStatuses = outcomes.unknown ?? status?.unknown ?? (possible?.column == marked ? nil : possible)
+        summary.remarks += doubts + time.warnings
     }
 }
 
@@ -158,7 +151,7 @@ extension NodeChoice.Nodes {
     var columns: [Int] {
         switch self {
         case .cells(let parts): parts.map(\.column)
-        case .headers(let columns, _): columns
+        case .headers(let columns): columns
         }
     }
 }

@@ -13,9 +13,10 @@ final class TableSample {
         /// What reports call it: its name, or else its number from 1.
         let title: String
         var values: [[UInt8]] = []
-        /// For each row, an index into `values`; nil if the value is missing.
+        /// For each row, an index into `values`, which are in order of their first rows; nil if the value is missing.
         var codes: [Int?] = []
         var filled = 0  // rows with a value
+        let consecutive: Int  // as in its sample
 
         /// The result for each row, computed once for each different text.
         func map<Result>(_ transform: (UnsafeRawBufferPointer) -> Result?) -> [Result?] {
@@ -67,7 +68,7 @@ final class TableSample {
     /// From each of the other rows to the next, in the file.
     private var distance = 1
     private var rows: [Row] = []
-    private var made: [Int: Column] = [:]
+    private var made: [CellPart: Column] = [:]
 
     /// Reads the records to their end.
     init(_ records: inout some RecordSource) throws(TraceError) {
@@ -121,10 +122,7 @@ final class TableSample {
     }
 
     func column(_ index: Int) -> Column {
-        if let column = made[index] { return column }
-        let column = cells(CellPart(column: index), named: fields.names[index], title: title(of: index))
-        made[index] = column
-        return column
+        cells(CellPart(column: index), named: fields.names[index], title: title(of: index))
     }
 
     /// - Parameter position: From 1.
@@ -149,7 +147,8 @@ final class TableSample {
     }
 
     private func cells(_ part: CellPart, named name: String, title: String) -> Column {
-        var column = Column(part: part, name: ColumnName(name), title: title)
+        if let column = made[part] { return column }
+        var column = Column(part: part, name: ColumnName(name), title: title, consecutive: consecutive)
         var known: [ArraySlice<UInt8>: Int] = [:]
         for row in rows {
             let cell = row[part]
@@ -166,10 +165,13 @@ final class TableSample {
             column.filled += 1
         }
         let isWord = part.word != nil || !fields.words.isEmpty
-        guard isWord, !part.dropsPort, column.values.count * 3 > column.filled,
+        if isWord, !part.dropsPort, column.values.count * 3 > column.filled,
             column.share(where: { CellPart.address(of: $0) != nil }) > 0.5
-        else { return column }
-        return cells(CellPart(column: part.column, word: part.word, dropsPort: true), named: name, title: title)
+        {
+            column = cells(CellPart(column: part.column, word: part.word, dropsPort: true), named: name, title: title)
+        }
+        made[part] = column
+        return column
     }
 
     /// The columns that the value of an option names: one, or several with commas between them.

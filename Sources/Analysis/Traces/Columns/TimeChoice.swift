@@ -7,6 +7,8 @@ struct TimeChoice {
     private(set) var sent: TimeColumn?
     /// The arrival of each row of the sample, in nanoseconds.
     let times: [Int64?]
+    /// The first rows of the sample, in order of time.
+    let rows: [TimedRow]
     /// The columns that have instants, and so are neither nodes nor sequence numbers.
     private(set) var taken: Set<Int> = []
     private(set) var warnings: [String] = []
@@ -69,6 +71,7 @@ struct TimeChoice {
                     + "or confirm it by naming the column with --time-column")
         }
         (arrival, times) = (chosen.column, chosen.rows)
+        rows = TimedRow.sorted(chosen.rows.prefix(sample.consecutive))
         let others = all.filter { !chosen.column.columns.contains($0.column.column) }
         if let index = sample.fields.roles[.sent], index != arrival.column {
             sent = Self.column(sample.column(index), sample, options)

@@ -26,7 +26,12 @@ struct HeartbeatChoice {
     init(_ log: LogSample, options: TraceOptions) throws(MalformedLine) {
         self.log = log
         ordinary = log.entries.indices.filter { !log.entries[$0].reportsFailure }
-        kinds = MessageKinds(log).all
+        kinds = log.isTable ? [] : MessageKinds(log).all
+        if options.statusColumn == nil, let entry = log.entries.first(where: \.countsFailures) {
+            warnings.append(
+                "the lines like \(quoted(entry.wording.text)) were read as failed checks unless they count 0 failures: "
+                    + "if all are heartbeats, use --status-column none")
+        }
         guard let largest = kinds.first else { return }
         let clear = clearKind
         var chosen: MessageKind?
@@ -125,6 +130,12 @@ struct HeartbeatChoice {
         }
         guard kind.wordings.count < ordinary.count else { return }
         let others = candidates.filter { $0.wordings != kind.wordings }.prefix(3)
+        let unsteady = kind.cadence.trials - kind.cadence.steadyGaps
+        if let other = others.first(where: { unsteady > 0 && kind.isSteadier(with: $0.wordings, in: log) }) {
+            warnings.append(
+                "the lines like \(quoted(other.template.text)) come in place of heartbeats: "
+                    + "if they are heartbeats too, select both kinds with --pattern")
+        }
         report = .init(
             heartbeat: kind.template.text, leftOut: others.map { .init(message: $0.template.text, lines: $0.count) })
     }

@@ -204,7 +204,7 @@ struct LogLines: LineFormat {
             isLikeLog = hasLevel || adjoinsText
             guard !stamp.isInBrackets else { return }
             var (text, hasOnlyNumbers) = (LineScanner(stamp.rest), true)
-            while let word = text.parseWord() { hasOnlyNumbers = hasOnlyNumbers && DecimalNumber(word) != nil }
+            while let word = text.parseWord() { hasOnlyNumbers = hasOnlyNumbers && word.isNumberOrMissing }
             let hasSeparator =
                 stamp.rest.first?.isOne(of: " :") != true
                 || stamp.rest.stripped(of: " ").first?.isOne(of: ",;|\t") == true

@@ -1,6 +1,6 @@
 /// Divides the message of a log into columns.
 ///
-/// The words after the time are the columns `2`, `3`, and so on. A pair (`node=a`, `node 7`), or a member of a JSON object, is the
+/// The words after the time are the columns `2`, `3`, and so on. A pair (`node=a`, `node 7`, `node:a`), or a member of a JSON object, is the
 /// column of its key. The column `result` says whether the message reports a failure. Its level is no column.
 struct LogMessage {
     /// Empty if lines have no time of their own, and only pairs.
@@ -9,7 +9,8 @@ struct LogMessage {
     private(set) var hasTopics = false
 
     static let maxWords = 24
-    private static let keys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID", "SEQ"]
+    private static let nodeKeys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID"]
+    private static let keys = nodeKeys + ["SEQ"]
 
     init() {}
 
@@ -67,11 +68,21 @@ struct LogMessage {
             }
             if StatusWords.reportsFailure(word, after: before, followedBy: text.rest) { isFailure = true }
             if position < columns.count { fields[position] = word }
+            if word.contains(UInt8(ascii: ":")) { Self.readParts(of: word, into: fields) }
             if before.isAny(of: Self.keys), word.contains(where: \.isDecimalDigit),
                 let column = fields.column(named: before)
             {
                 fields[column] = word
             }
+        }
+    }
+
+    /// Gives a column to the name of a node within a word such as `node:a1,load:7`.
+    private static func readParts(of word: UnsafeRawBufferPointer, into fields: RecordFields) {
+        var text = LineScanner(word)
+        while let key = text.parse(until: ":") {
+            let value = text.parse(until: ",") ?? text.rest
+            if key.isAny(of: nodeKeys), let column = fields.column(named: key) { fields[column] = value }
         }
     }
 

@@ -16,6 +16,10 @@ struct LogSample {
 
         var wording: Wording { Wording(key) }
         var reportsFailure: Bool { failures == count }
+        /// Whether only a number tells its failures from its other lines, as in `7 jobs, 1 failed`.
+        var countsFailures: Bool {
+            (1..<max(1, count)).contains(failures) && key.withUnsafeBytes(StatusWords.outcome(ofSentence:)) == .failure
+        }
     }
 
     /// In the order of their first lines.
@@ -81,6 +85,12 @@ struct LogSample {
     private static func maxRows(atSize size: Int) -> Int {
         if size < maxBytes { return maxRowsOfWording }
         return size < 2 * maxBytes ? rowsOfRareWording : 1
+    }
+
+    /// Whether its lines are rows: they have equally many cells, and neither the levels nor the punctuation of messages.
+    var isTable: Bool {
+        let widths = entries.lazy.map { $0.example.withUnsafeBytes { $0.hasOnlyCells ? $0.wordCount : nil } }
+        return !table.fields.words.isEmpty && widths.allSatisfy { $0 != nil && $0 == widths[0] }
     }
 
     func count(of wordings: [Int]) -> Int { wordings.reduce(0) { $0 + entries[$1].count } }
@@ -154,6 +164,13 @@ struct LogSample {
             }
         }
         return Dictionary(grouping: wordings, by: root).values.sorted { $0[0] < $1[0] }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    fileprivate var hasOnlyCells: Bool {
+        let hasLevel = split(whereSeparator: \.isPadding).contains { LogLevel(.init(rebasing: $0)) != nil }
+        return !hasLevel && !contains { $0.isOne(of: "=[{") } && !has(": ") && !has(", ")
     }
 }
 

@@ -5,7 +5,7 @@ struct MessageKind {
     /// Indices into the entries of the `LogSample`.
     let wordings: [Int]
     let count: Int
-    let node: NodeWord
+    let node: NodeSearch
     /// The most frequent wording, with wildcards for the words that the others lack.
     let template: Wording
     /// The positions of its first and its last line in the log.
@@ -20,7 +20,9 @@ struct MessageKind {
         let usual = entries.max { $0.count < $1.count } ?? entries[0]
         self.wordings = wordings
         count = log.count(of: wordings)
-        node = NodeWord(log.table.subset(rows), times: rows.map { log.times[$0] }, apartFrom: log.timeColumns)
+        let sample = log.table.subset(rows)
+        let columns = sample.guessable.filter { !log.timeColumns.contains($0.index) }.flatMap(sample.words(in:))
+        node = NodeSearch(among: columns, TimedRow.sorted(rows.map { log.times[$0] }), isLog: true, where: \.isDense)
         let others = entries.prefix(1000).map(\.wording)
         template = usual.wording.masking { word in !others.allSatisfy { $0.words.contains(word) } }
         extent = entries.map(\.extent).reduce(usual.extent) {
@@ -58,7 +60,8 @@ struct MessageKind {
             return wordings.contains(variant[0]) || MessageKind(variant, in: log).cadence.hasPace(of: cadence)
         }
         let timed = TimedRow.sorted(rows.map { log.times[$0] })
-        let nodes = rows.map { name(in: $0, of: log).hashValue }
+        var names = NodeNames()
+        let nodes = rows.map { name(in: $0, of: log).withUnsafeBytes { names.index(of: $0).map { $0 + 1 } ?? 0 } }
         let without = Cadence(timed) { lines.contains(rows[$0]) ? nil : nodes[$0] }
         return Cadence(timed) { nodes[$0] }.steadyGaps - without.steadyGaps > lines.count / 2 + 1
     }
@@ -74,7 +77,7 @@ struct MessageKind {
     func pauses(during other: MessageKind) -> Bool {
         let interval = cadence.interval
         let theirs = other.timesOfAllNodes
-        return cadence.nodes.values.contains { node in
+        return cadence.nodes.contains { node in
             zip(node.times, node.times.dropFirst() + [.infinity]).contains { last, next in
                 let overdue = last + 3 * interval
                 return overdue + theirs.distances(from: overdue).after < next - interval
@@ -82,13 +85,13 @@ struct MessageKind {
         }
     }
 
-    private var timesOfAllNodes: Cadence.Node { Cadence.Node(cadence.nodes.values.flatMap(\.times).sorted()) }
+    private var timesOfAllNodes: Cadence.Node { Cadence.Node(cadence.nodes.flatMap(\.times).sorted()) }
 
     /// Whether the program writes both kinds for each heartbeat, so that either gives the same result.
     func accompanies(_ other: MessageKind) -> Bool {
         guard abs(count - other.count) <= cadence.nodes.count else { return false }
         let theirs = other.timesOfAllNodes
-        let distances = cadence.nodes.values.flatMap(\.times).map(theirs.distances).map { min($0.before, $0.after) }
+        let distances = cadence.nodes.flatMap(\.times).map(theirs.distances).map { min($0.before, $0.after) }
         return distances.median.map { $0 <= cadence.interval / 10 } ?? false
     }
 }

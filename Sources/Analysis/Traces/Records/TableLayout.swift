@@ -49,7 +49,7 @@ struct TableLayout {
         }
         var found = layouts(Self.declaredSeparator(in: head).map { [$0] } ?? [])
         if found.isEmpty { found = layouts("\t;|,".utf8.map { .byte($0) } + [.none]) }
-        if Self.hasCommasInTimes(head, reader) {
+        if Self.hasCommasInTimes(head, reader) || head.meanings(\.hasCommasOnlyInNumbers).allSatisfy(\.self) {
             found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.count <= 1 }
         }
         if !found.contains(where: { $0.key != nil }) {
@@ -242,5 +242,14 @@ struct TableLayout {
             let parts = line.split(separator: UInt8(ascii: ","))
             return parts.count == 2 && parts[1].count > 1 && parts[1].first == UInt8(ascii: "0")
         }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// Whether it is like `7 21,5 40,25`.
+    fileprivate var hasCommasOnlyInNumbers: Bool {
+        let words = split(whereSeparator: \.isPadding).map(UnsafeRawBufferPointer.init(rebasing:))
+        return words.count > 1
+            && words.allSatisfy { !$0.has(",") || $0.last != UInt8(ascii: ",") && NumberStyle.isNumber($0) }
     }
 }

@@ -49,8 +49,9 @@ struct OrderedRows {
     func addingUnanswered(to heard: [NodePace]) -> [NodePace] {
         var nodes = heard
         intake.leftOut.addFailedChecks(to: &nodes)
-        let silent = targets.filter { $0.withUnsafeBytes(intake.names.index(ofKnown:)) == nil }
-        return nodes + silent.map { NodePace(name: String(decoding: $0, as: UTF8.self)) }
+        let known = Set(targets.isEmpty ? [] : nodes.map(\.name))
+        let names = targets.map { String(decoding: $0, as: UTF8.self) }
+        return nodes + names.filter { !known.contains($0) }.map(NodePace.init)
     }
 
     /// - Returns: Nil at the end. Do not call it after that.
@@ -133,14 +134,14 @@ struct OrderedRows {
         (summary.encoding, summary.dropped) = (records.encoding, intake.leftOut.counts)
         summary.example = intake.example
         summary.leftOut = intake.leftOut.mostFrequent
-        targets = records.description.targets
+        targets = records.description.targets + (plan.columns?.targets ?? [])
         (summary.rows, summary.wasSorted) = (intake.plausibility.rows, intake.sorter.falls > 0)
         if let warning = try intake.odd.warning() { summary.remarks.append(warning) }
         plan.finish(&summary)
-        let guesses = plan.columns?.guesses ?? .init()
         do {
             try intake.plausibility.check(
-                &summary, guesses: guesses, isOwnFormat: records is LineRecords<OwnFormat>)
+                &summary, isUnitAssumed: plan.columns?.isUnitAssumed == true,
+                isOwnFormat: records is LineRecords<OwnFormat>)
         } catch {
             throw TraceError(file: bytes.file, reason: error.reason)
         }

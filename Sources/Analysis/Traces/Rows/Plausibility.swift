@@ -3,11 +3,6 @@ import PhiBasics
 
 /// Watches the times of a file, in its own order, for what cannot be meant. `checkPace` judges the sorted result.
 struct Plausibility {
-    /// What was guessed, and so may be the cause.
-    struct Guesses {
-        var node = false
-        var unit = false
-    }
     /// Steps in one direction, from an arrival of a node to its next one in the file.
     private struct Steps {
         var count = 0
@@ -60,7 +55,7 @@ struct Plausibility {
     /// Adds warnings to the summary.
     ///
     /// - Parameter isOwnFormat: Such a file says what it means. Only one without arrivals is refused.
-    func check(_ summary: inout TraceSummary, guesses: Guesses, isOwnFormat: Bool) throws(MalformedLine) {
+    func check(_ summary: inout TraceSummary, isUnitAssumed: Bool, isOwnFormat: Bool) throws(MalformedLine) {
         guard rows > 0 else {
             let advice = summary.columns?.status.map {
                 " (by the column \(quoted($0)); --status-column none keeps them)"
@@ -69,13 +64,6 @@ struct Plausibility {
             throw MalformedLine("the file has no heartbeats: read as \(summary.title)\(cause)")
         }
         let gaps = rows - last.count
-        if guesses.node, rows >= 10, gaps < rows / 10 {
-            let column = summary.columns.flatMap(\.node.first).map { " in the column \(quoted($0))" } ?? ""
-            let advice = summary.format == "log" ? "; for a part of a word, use a group in --pattern" : ""
-            throw MalformedLine(
-                "the file has \(last.count) nodes\(column) for \(rows) heartbeats: name the right column with --node-column, or none"
-                    + advice)
-        }
         let steps = forwards.count + backwards.count
         guard gaps < 3 || steps * 100 > gaps || isOwnFormat else {
             throw MalformedLine(
@@ -90,7 +78,7 @@ struct Plausibility {
                     + "split the file there; for summer time, use --timezone")
         }
         // Counters of milliseconds are whole numbers.
-        if guesses.unit, usual.mean >= (hasFractions ? 95e9 : 9.5e9) {
+        if isUnitAssumed, usual.mean >= (hasFractions ? 95e9 : 9.5e9) {
             summary.remarks.append(
                 "the times name no unit and were read as seconds, which gives an interval of "
                     + "\((usual.mean / 1e9).formattedDuration): if that is wrong, use --unit")

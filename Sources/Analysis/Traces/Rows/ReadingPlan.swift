@@ -75,10 +75,7 @@ struct ReadingPlan {
 
     /// A command that keeps the nodes that were heard throughout, and divides none that were found; nil if none helps.
     func betterCommand(keeping lastingNodes: [String]) -> String? {
-        guard case .cells(let parts) = columns?.nodes else { return nil }
-        let column = parts.isEmpty ? columns?.others.steadiestNodes : nil
-        if let column { return "\(command) --node-column \(column.quotedForShell)" }
-        guard let (pattern, lines) = otherKind else { return nil }
+        guard case .cells(let parts) = columns?.nodes, let (pattern, lines) = otherKind else { return nil }
         let kept = Set(parts.flatMap { part in (0..<lines.count).map { lines.text(of: part, in: $0) } })
         let keepsAll = parts.isEmpty || lastingNodes.allSatisfy { kept.contains(Array($0.utf8)) }
         return keepsAll ? "\(command) --pattern \(pattern.quotedForShell)" : nil

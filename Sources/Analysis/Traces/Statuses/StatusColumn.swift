@@ -29,7 +29,8 @@ struct StatusColumn {
     private var outcomes: [Outcome?] = []
 
     private var tally = StatusTally()
-    private var place = "the columns of the nodes"
+    /// Empty if each column is a node.
+    private var title = ""
     private var isState = false
     /// Whether the table has the round trips of pings. A timeout is then only a loss.
     var isOfPings = false
@@ -38,14 +39,18 @@ struct StatusColumn {
     private static let infinities = WordList("inf infinity infinite ∞")
     private static let losses = WordList("timeout timedout requesttimedout lost loss noanswer noreply noresponse")
 
-    /// One that knows only words, for a table in which each column is a node.
-    init(successValues: SuccessValues? = nil) { self.successValues = successValues }
+    /// For a table in which each column is a node. Without such columns, it knows only words.
+    init(targets: [TableSample.Column] = [], successValues: SuccessValues? = nil) {
+        self.successValues = successValues
+        if !targets.isEmpty, targets.allSatisfy({ $0.filled == 0 || $0.isBinary }) { numbers = .zeroFails }
+        isOfPings = targets.allSatisfy(\.name.isRoundTrip) || targets.contains(where: \.hasLoneNegative)
+    }
 
     /// - Parameter isStated: Whether the user named the column.
     init(_ cells: TableSample.Column, isStated: Bool, successValues: SuccessValues? = nil) {
         self.successValues = successValues
         part = cells.part
-        place = "the column \(quoted(cells.title))"
+        title = cells.title
         isState = cells.name.isState
         trueFails = cells.name.isFailure
         numbers = Self.numbers(in: cells, isStated: isStated)
@@ -73,8 +78,6 @@ struct StatusColumn {
         return wholes.count { $0 == 0 } * 2 > wholes.count ? .othersFail : .zeroFails
     }
 
-    var hasSuccessValues: Bool { successValues != nil }
-
     /// For each row of the sample, whether it is a failed check.
     func failures(in cells: TableSample.Column) -> [Bool] {
         cells.map { judge($0) == .failure }.map { $0 ?? (missing == .failure) }
@@ -87,17 +90,24 @@ struct StatusColumn {
         return isUnanswered || numbers == .roundTrips || numbers == .percentLost ? .lostPing : .down
     }
 
-    /// Judges the cell of the next row.
-    mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {
+    /// Judges the cell of a node that has a column of its own.
+    mutating func failure(ofTarget cell: UnsafeRawBufferPointer) -> CheckFailure? {
+        guard cell[0] < UInt8(ascii: "A"), successValues == nil else { return isFailure(cell) ? .down : nil }
+        if isOfPings, cell.isNegative { return .lostPing }
+        return numbers == .zeroFails && NumberStyle.wholeNumber(cell) == 0 ? .down : nil
+    }
+
+    private mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {
         let outcome = outcome(of: cell)
         tally.count(outcome, of: cell)
         return outcome == .failure
     }
 
     var hasFailures: Bool { tally.failures > 0 }
+    var knowsValues: Bool { tally.failures + tally.successes > 0 }
 
-    /// Says which rows may have been misjudged. Ask for it after the last row.
-    var warning: String? { tally.warning(about: place, mayBeConstant: isState) }
+    /// The statuses that may have been misjudged. Ask for them after the last row.
+    var unknown: TraceSummary.UnusedColumn? { tally.unknownValues(in: title, mayBeConstant: isState) }
 
     private mutating func outcome(of cell: UnsafeRawBufferPointer) -> Outcome? {
         // The user may name a mark such as `none` or `-` as a success.
@@ -139,11 +149,9 @@ struct StatusColumn {
         let words = text.lowercased().split { !$0.isLetter }
         let parts = ColumnName(text).words.map { $0[...] }
         let first = words.first ?? ""
-        if words.count == 1, ["true", "yes", "t", "y", "wahr", "vrai"].contains(first) {
-            return trueFails ? .failure : .success
-        }
-        if words.count == 1, ["false", "no", "f", "n", "falsch", "faux"].contains(first) {
-            return trueFails ? .success : .failure
+        let isTrue = Array(first.utf8).withUnsafeBytes(StatusWords.yes.contains)
+        if words.count == 1, isTrue || Array(first.utf8).withUnsafeBytes(StatusWords.no.contains) {
+            return isTrue == trueFails ? .failure : .success
         }
         let namesFailure = (words + parts).contains { Array($0.utf8).withUnsafeBytes(StatusWords.isFailure) }
         // “No error” is a success, and “no reply” or “not ok” is none.

@@ -11,6 +11,8 @@ enum StatusWords {
         "down fail failed failing failure error timeout timedout timed unreachable unavailable offline lost missed overdue dead "
             + "refused unhealthy nok notready disconnected fehler fehlgeschlagen échec Échec erreur errore erro fallo fout"
     )
+    static let yes = WordList("true yes t y wahr vrai")
+    static let no = WordList("false no f n falsch faux")
     /// These words report a failure as a status. In a sentence, as in “0% packet loss”, they usually mean something else.
     private static let failuresOutsideSentences = WordList("err loss ko inactive fatal critical unknown")
     /// These words report a failure after a negation.
@@ -27,6 +29,8 @@ enum StatusWords {
     private static func isHTTPError(_ word: UnsafeRawBufferPointer) -> Bool {
         word.count == 3 && word[0].isOne(of: "45") && word.allSatisfy(\.isDecimalDigit)
     }
+
+    static func isAnswer(_ word: UnsafeRawBufferPointer) -> Bool { successes.contains(word) || yes.contains(word) }
 
     /// Whether a word reports a failure if it is the status itself.
     static func isFailure(_ word: UnsafeRawBufferPointer) -> Bool {

@@ -36,19 +36,26 @@ struct Cadence {
         }
     }
 
-    /// By their codes in the column that names them.
-    let nodes: [Int: Node]
+    /// The busiest first.
+    let nodes: [Node]
     /// How often a line has another node than the line before it.
-    private let turns: Int
+    private var turns = 0
 
-    /// - Parameter rows: In order of time.
+    /// - Parameters:
+    ///   - rows: In order of time.
+    ///   - node: The number of a row's node, from 0.
     init(_ rows: [TimedRow], mergesCopies: Bool = false, node: (Int) -> Int? = { _ in 0 }) {
-        var times: [Int: [Double]] = [:]
+        var times: [[Double]] = []
+        var last: Int?
         for row in rows {
-            if let node = node(row.index) { times[node, default: []].append(row.time.seconds) }
+            guard let node = node(row.index) else { continue }
+            while times.count <= node { times.append([]) }
+            if !mergesCopies || times[node].last != row.time.seconds { times[node].append(row.time.seconds) }
+            if node != last ?? node { turns += 1 }
+            last = node
         }
-        nodes = times.mapValues { Node(mergesCopies ? Self.withoutCopies($0) ?? $0 : $0) }
-        turns = zip(rows, rows.dropFirst()).count { node($0.index) != node($1.index) }
+        let all = times.filter { !$0.isEmpty }.map { Node(mergesCopies ? Self.withoutCopies($0) ?? $0 : $0) }
+        nodes = all.sorted { ($0.trials, $0.steady, $0.interval) > ($1.trials, $1.steady, $1.interval) }
     }
 
     /// A radio repeats its report, or several gateways log it, within so many seconds.
@@ -63,26 +70,45 @@ struct Cadence {
     }
 
     /// The share of the gaps that are steady.
-    var steadiness: Double { Double(steadyGaps) / Double(max(1, nodes.values.total(\.trials))) }
-    var steadyGaps: Int { nodes.values.total(\.steady) }
-    var unsteadyGaps: Int { nodes.values.total(\.trials) - steadyGaps }
-    var isRegular: Bool { Self.isRegular(Array(nodes.values)) }
-    var regularNodes: Int { nodes.values.count { Self.isRegular([$0]) } }
+    var steadiness: Double { Double(steadyGaps) / Double(max(1, trials)) }
+    var steadyGaps: Int { nodes.total(\.steady) }
+    var trials: Int { nodes.total(\.trials) }
+    var isRegular: Bool { Self.isRegular(nodes) }
+    var regularNodes: Int { nodes.count { Self.isRegular([$0]) } }
     /// That of the median node, in seconds.
-    var interval: Double { nodes.values.filter { $0.times.count > 1 }.map(\.interval).median ?? 0 }
+    var interval: Double { nodes.filter { $0.times.count > 1 }.map(\.interval).median ?? 0 }
 
-    /// Whether the nodes besides the busiest one are regular too, and send while others do. The states of one node follow each other.
-    var hasConcurrentNodes: Bool {
-        let sorted = nodes.values.sorted { ($0.trials, $0.steady, $0.interval) > ($1.trials, $1.steady, $1.interval) }
-        let others = Array(sorted.dropFirst())
+    /// Whether nodes come back after others. The places or states of one node follow each other.
+    var overlaps: Bool { (turns - nodes.count + 1) * 20 >= nodes.dropFirst().total { $0.times.count - 1 } }
+    /// Whether most lines of the nodes besides the busiest one stand between the lines of other nodes.
+    var takesTurns: Bool { turns * 2 >= nodes.dropFirst().total(\.times.count) }
+
+    /// Whether the nodes besides the busiest one are regular.
+    var hasRegularOthers: Bool {
+        let others = Array(nodes.dropFirst())
+        guard !Self.isRegular(others) else { return true }
         // A node that died early has few gaps. They are enough if they are all like those of the busiest node.
         let gaps = others.flatMap(\.gaps)
-        let keepItsPace = gaps.count >= 3 && gaps.allSatisfy { abs($0 - sorted[0].interval) < $0 / 8 }
-        return (Self.isRegular(others) || keepItsPace) && turns * 2 >= others.total(\.times.count)
+        return gaps.count >= 3 && gaps.allSatisfy { abs($0 - nodes[0].interval) < $0 / 8 }
     }
 
     func hasPace(of other: Cadence) -> Bool { abs(interval - other.interval) <= interval / 4 }
-    func isClearlySteadier(than other: Cadence) -> Bool { steadiness >= other.steadiness + 0.2 }
+
+    /// Whether it has more steady gaps than chance can explain: the margin is two standard deviations.
+    func isSteadier(than other: Cadence, byMoreThan gaps: Int = 0) -> Bool {
+        let trials = Double(min(trials, other.trials))
+        let unsteady = (2 - steadiness - other.steadiness) * trials
+        return (steadiness - other.steadiness) * trials > 2 * unsteady.squareRoot() + Double(gaps)
+    }
+
+    /// Whether it divides the lines better than the other. A new series can hide a long gap, so it counts as one.
+    ///
+    /// - Parameter mayJoinSeries: Whether it also wins by joining series that follow each other, such as the sessions of a node.
+    func outdoes(_ other: Cadence, mayJoinSeries: Bool = false) -> Bool {
+        guard isRegular else { return false }
+        if isSteadier(than: other, byMoreThan: max(0, nodes.count - other.nodes.count)) { return true }
+        return mayJoinSeries && steadyGaps > other.steadyGaps && hasPace(of: other)
+    }
 
     /// The square root is a margin of two standard deviations, so that a few lines are not regular by chance.
     private static func isRegular(_ nodes: [Node]) -> Bool {

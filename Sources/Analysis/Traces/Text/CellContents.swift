@@ -23,6 +23,7 @@ extension UnsafeRawBufferPointer {
         guard count <= 6, !first.isDecimalDigit else { return false }
         return missingValues.contains(self)
     }
+    var isNumberOrMissing: Bool { NumberStyle.isNumber(self) || isMissingValue }
 }
 
 private let missingValues = WordList("- -- na n/a #n/a nan nat null (null) none nil \\n <na>")

@@ -35,7 +35,12 @@ struct ReplayAnswer {
         var found = "Phi found \(PolicyCosts.phrase(quality.outages, "outage"))"
         if quality.unnoticedOutages > 0 { found += ", of which \(quality.unnoticedOutages) caused no suspicion" }
         let dead = [namesOfDead(restarted: false), namesOfDead(restarted: true)]
-        return (["\(found).", sharedSilences] + dead).compactMap(\.self)
+        found += "."
+        if let unknown = report.inputs.lazy.compactMap(\.unknownStatusClause).first {
+            let start = quality.outages > 0 ? "\(found) There may be more" : "The outages are unknown"
+            found = "\(start), because \(unknown). Name the statuses of success with --success-values."
+        }
+        return ([found, sharedSilences] + dead).compactMap(\.self)
     }
 
     var outcome: [String] {

@@ -27,7 +27,8 @@ struct TraceArguments: ParsableArguments {
         help: ArgumentHelp(
             """
             Column that names the nodes, or several with commas; 'message:3' for the third word of a column, 'none' if all \
-            rows belong to one node, 'headers' if each column is a node (default: guessed).
+            rows belong to one node, 'headers' if each column is a node, 'headers:web,db' if only these columns are \
+            nodes (default: guessed).
             """, valueName: "column"))
     var nodeColumn: String?
     @Option(help: ArgumentHelp("Column of sequence numbers, or 'none' (default: guessed).", valueName: "column"))

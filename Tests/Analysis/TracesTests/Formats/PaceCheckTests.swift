@@ -79,7 +79,7 @@ private struct VisitedLog {
         #expect(reading.summary?.warnings == [])
     }
 
-    @Test(arguments: ["node:a@,seq:#", "seq:#,node:a@", "/beat/a@/#"])
+    @Test(arguments: ["unit:a@,seq:#", "seq:#,unit:a@", "/beat/a@/#"])
     func `asks for a group if several nodes hide inside a word`(form: String) {
         let log = MadeTable(nil) {
             "\($0.iso) INFO heartbeat "
@@ -89,10 +89,8 @@ private struct VisitedLog {
         log.read(TraceOptions(pattern: #"[:/]a(\d)"#)).expect()
     }
 
-    @Test func `names the column with which the nodes keep a pace`() throws {
-        let table = MadeTable("time,type") { "\($0.iso),\($0.name)" }
-        #expect(table.read().summary?.doubts.first?.hasSuffix("--node-column type") == true)
-        table.read(TraceOptions(nodeColumn: "type")).expect()
+    @Test func `is passed by the column with which the nodes keep a pace, whatever its name says`() {
+        MadeTable("time,type") { "\($0.iso),\($0.name)" }.read().expect()
     }
 
     @Test func `names two columns if the nodes need both`() {
