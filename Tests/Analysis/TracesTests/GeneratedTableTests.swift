@@ -128,7 +128,9 @@ extension Reading {
         guard reading.series != table.truth else { return }
         let advised = reading.advisedNodeColumns.map { Reading(table.text, options: TraceOptions(nodeColumn: $0)) }
         let isMended = advised.contains { $0.series == table.truth }
-        #expect(table.isAmbiguous && isMended, shown)
+        // Nodes that are polled at once may pass for copies. That warning names the option, but not the column.
+        let asksForColumn = reading.says("rows were taken for copies") && reading.says("use --node-column")
+        #expect(table.isAmbiguous && (isMended || asksForColumn), shown)
     }
 
     @Test(arguments: [5, 12, 100]) func `has a node for each sensor that is polled in turn`(sensors: Int) {

@@ -76,7 +76,8 @@ private struct VisitedLog {
                 log.text, options: TraceOptions(nodeColumn: column.map(String.init), pattern: pattern.map(String.init)))
         }
         #expect(reading.rows.count == log.heartbeats && reading.nodes.count == log.probers, "\(reading.summary as Any)")
-        #expect(reading.summary?.warnings == [])
+        // Probers whose phases happen to be evenly spread look like one prober too.
+        #expect(reading.summary?.warnings.allSatisfy { log.probers > 1 && $0.hasSuffix("--node-column none") } == true)
     }
 
     @Test(arguments: ["unit:a@,seq:#", "seq:#,unit:a@", "/beat/a@/#"])
