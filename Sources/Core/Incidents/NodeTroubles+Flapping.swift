@@ -32,19 +32,13 @@ extension NodeTroubles {
         defer { setTimer(of: slot, at: now) }
         guard node.verdict != .left, node.cause != .notBack, !node.isPaused else { return }
         // A suspicion has been counted already.
-        if !wasSuspected, !isReadWithLastReturn(slot, at: instant) {
+        if !wasSuspected, !fleet.alerts.isReadWithLastReturn(slot, at: instant) {
             // This restart has reported no cause, and that of an earlier one would mislead.
             fleet.change(slot, at: now) { $0.failure = nil }
             countFailure(of: slot, lasting: overdue, until: instant, at: moment)
         }
         if fleet.isFlapping(slot, at: now) { unstable.noteRestart(of: slot) }
         if !fleet[slot].isDown { warnIfFlapping(slot, at: now) }
-    }
-
-    /// Restarts that have waited in a queue, as for a detector that hung, may be hours apart and long over. So they count as one.
-    private func isReadWithLastReturn(_ slot: Slot, at instant: Instant) -> Bool {
-        guard let last = fleet.alerts.debts[slot]?.absences.ended.last else { return false }
-        return instant - last.upperBound < IncidentTiming.sameReading
     }
 
     /// Counts an absence that was too short for a suspicion. If it shows that the node is down, it is treated as one.

@@ -31,12 +31,13 @@ extension ControlFrame {
             (self.cursor, self.limit) = (cursor, limit)
         case .matchingNodes(let filter, let cursor, let limit):
             self.init(id: id, do: .nodes, to: .all(filter.nodes))
-            (self.cursor, self.limit, state, fields) = (cursor, limit, filter.state?.rawValue, filter.fields?.sorted())
-            having = filter.having?.map(\.rawValue).sorted()
+            (self.cursor, self.limit, state) = (cursor, limit, filter.state?.rawValue)
+            listing.fields = filter.fields?.sorted()
+            listing.having = filter.having?.map(\.rawValue).sorted()
         case .overview(let overview):
             self.init(id: id, do: .overview, to: .all(overview.nodes))
-            (order, limit) = (overview.order.rawValue, overview.limit)
-            if overview.needsReview { review = true }
+            (listing.order, limit) = (overview.order.rawValue, overview.limit)
+            if overview.needsReview { listing.review = true }
         case .groups(let cursor, let limit):
             self.init(id: id, do: .groups)
             (self.cursor, self.limit) = (cursor, limit)

@@ -19,6 +19,17 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         /// The node pauses itself, and stays a member.
         package var own: Bool?
     }
+    /// The fields that say how nodes are listed.
+    package struct Listing: Hashable, Sendable {
+        /// `nodes`: only nodes with one of these traits.
+        package var having: [String]?
+        /// `nodes`: only these fields of each node.
+        package var fields: [String]?
+        /// `overview`: what the nodes are sorted by.
+        package var order: String?
+        /// `overview`: whether to add the review.
+        package var review: Bool?
+    }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
     /// Name of the request. A service answers a name that it does not know with an error.
@@ -61,14 +72,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     /// `events`, `snapshot`, `wait`: of the transitions, only those into or out of this state, or of several with commas.
     /// `forget`: only nodes in this state, or in one of several with commas.
     package var state: String?
-    /// `nodes`: only nodes with one of these traits.
-    package var having: [String]?
-    /// `overview`: whether to add the review.
-    package var review: Bool?
-    /// `nodes`: only these fields of each node.
-    package var fields: [String]?
-    /// `overview`: what the nodes are sorted by.
-    package var order: String?
+    package var listing = Listing()
     /// `availability`: the number of parts of each bar.
     package var buckets: Int?
     /// `availability`: the number of last outages of each node.
@@ -107,10 +111,10 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         labels = try object.decodeIfPresent([String].self, forKey: .labels)
         pauseFlags.untilHeard = try object.decodeIfPresent(Bool.self, forKey: .untilHeard)
         state = try object.decodeIfPresent(String.self, forKey: .state)
-        fields = try object.decodeIfPresent([String].self, forKey: .fields)
-        having = try object.decodeIfPresent([String].self, forKey: .having)
-        review = try object.decodeIfPresent(Bool.self, forKey: .review)
-        order = try object.decodeIfPresent(String.self, forKey: .order)
+        listing.fields = try object.decodeIfPresent([String].self, forKey: .fields)
+        listing.having = try object.decodeIfPresent([String].self, forKey: .having)
+        listing.review = try object.decodeIfPresent(Bool.self, forKey: .review)
+        listing.order = try object.decodeIfPresent(String.self, forKey: .order)
         buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
         outages = try object.decodeIfPresent(Int.self, forKey: .outages)
     }
@@ -139,10 +143,10 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         try object.encodeIfPresent(labels, forKey: .labels)
         try object.encodeIfPresent(pauseFlags.untilHeard, forKey: .untilHeard)
         try object.encodeIfPresent(state, forKey: .state)
-        try object.encodeIfPresent(fields, forKey: .fields)
-        try object.encodeIfPresent(having, forKey: .having)
-        try object.encodeIfPresent(review, forKey: .review)
-        try object.encodeIfPresent(order, forKey: .order)
+        try object.encodeIfPresent(listing.fields, forKey: .fields)
+        try object.encodeIfPresent(listing.having, forKey: .having)
+        try object.encodeIfPresent(listing.review, forKey: .review)
+        try object.encodeIfPresent(listing.order, forKey: .order)
         try object.encodeIfPresent(buckets, forKey: .buckets)
         try object.encodeIfPresent(outages, forKey: .outages)
     }

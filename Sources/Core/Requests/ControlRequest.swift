@@ -193,9 +193,9 @@ extension ControlFrame {
             }
             return .detector(.nodes(from: cursor ?? 0, limit: boundedLimit))
         case .overview:
-            let order = try OverviewRequest.Order(order ?? "worst", as: "order")
+            let order = try OverviewRequest.Order(listing.order ?? "worst", as: "order")
             var request = OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)
-            request.needsReview = review ?? false
+            request.needsReview = listing.review ?? false
             return .detector(.overview(request))
         case .groups: return .detector(.groups(from: max(0, cursor ?? 0), limit: boundedLimit))
         case .events: return .events(try query(.all))
@@ -282,16 +282,16 @@ extension ControlFrame {
     }
 
     private func nodeFilter() throws(ControlError) -> NodeFilter {
-        if let unknown = fields?.first(where: { !NodesAnswer.Node.fields.contains($0) }) {
+        if let unknown = listing.fields?.first(where: { !NodesAnswer.Node.fields.contains($0) }) {
             throw ControlError(unknown: "field", unknown, expected: NodesAnswer.Node.fields)
         }
         return NodeFilter(
             nodes: try selection(labels: labels ?? []),
             state: try state.map { text throws(ControlError) in try NodeStatus.State(text, as: "state") },
-            having: try having.map { names throws(ControlError) in
+            having: try listing.having.map { names throws(ControlError) in
                 Set(try names.map { name throws(ControlError) in try NodeTrait(name, as: "item of \"having\"") })
             },
-            fields: fields.map(Set.init))
+            fields: listing.fields.map(Set.init))
     }
 
     private func historyRequest() throws(ControlError) -> HistoryRequest {

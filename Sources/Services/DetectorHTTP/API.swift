@@ -76,9 +76,9 @@ struct API: Sendable {
         }
         switch operation {
         case .status, .incidents, .groups, .history, .configuration, .suggest: break
-        case .overview: frame.order = try query.text("order")
+        case .overview: frame.listing.order = try query.text("order")
         case .nodes:
-            (frame.state, frame.fields) = (
+            (frame.state, frame.listing.fields) = (
                 try query.text("state"), try query.text("fields")?.split(separator: ",").map(String.init)
             )
         case .node: (frame.action, frame.node) = ("explain", try query.text("node"))

@@ -38,6 +38,12 @@ struct AlertClocks: Sendable {
         if clocks[slot]?.isStall(rules) == true { stalls.note(stallIn: group, at: lastMoment.time(of: instant)) }
     }
 
+    /// Restarts that have waited in a queue, as for a detector that hung, may be hours apart and long over. So they count as one.
+    func isReadWithLastReturn(_ slot: Slot, at instant: Instant) -> Bool {
+        guard let last = debts[slot]?.absences.ended.last else { return false }
+        return instant - last.upperBound < IncidentTiming.sameReading
+    }
+
     /// Keeps an absence that has had no clock.
     mutating func noteAbsence(of slot: Slot, from start: Instant, to end: Instant) {
         debts[slot, default: .none].absences.add(from: start, to: end)

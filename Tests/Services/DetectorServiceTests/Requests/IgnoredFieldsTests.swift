@@ -83,9 +83,11 @@ import Testing
             "having": #"["pause"]"#, "review": "true",
         ]
         let frame = ControlFrame(id: 0, action: "")
-        let fieldCount = Mirror(reflecting: frame).children.count + Mirror(reflecting: frame.pauseFlags).children.count
-        // `id`, `do`, and `pauseFlags` itself have no values.
-        #expect(values.count + 3 == fieldCount)
+        let fieldCount = ([frame, frame.pauseFlags, frame.listing] as [Any]).reduce(0) {
+            $0 + Mirror(reflecting: $1).children.count
+        }
+        // `id`, `do`, and the two structures themselves have no values.
+        #expect(values.count + 4 == fieldCount)
         let needed = ["node": #""db/a""#, "seconds": "1", "level": #""suspect""#, "policy": #""phi=3""#, "on": "true"]
             .filter { action.fields.contains($0.key) && action != .nodes && (action != .whatIf || $0.key != "node") }
         func request(_ fields: [String: String]) -> ControlRequest? {
