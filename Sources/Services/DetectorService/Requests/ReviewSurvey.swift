@@ -50,7 +50,9 @@ private struct FilterParts: Sendable {
 /// Collects the facts of a `FleetReview`, some nodes at a time.
 struct ReviewSurvey: Sendable {
     private let asked: FilterParts
+    /// Without the whole selection, which the overview compares with each node anyway.
     private let askedParts: SelectionTable<Void>
+    private var hasSelectedNode = false
     private let filters: ConfiguredFilters
     /// The nodes with a policy of their own at the first level. They are not degraded, whatever their timeout is.
     private var exempt: Set<NodeIdentity> = []
@@ -61,7 +63,7 @@ struct ReviewSurvey: Sendable {
 
     init(of selection: NodeSelection, _ filters: ConfiguredFilters, _ policies: PolicyTable) {
         asked = FilterParts(selection)
-        askedParts = SelectionTable(selection.selectsAll ? [] : asked.all)
+        askedParts = SelectionTable(asked.all.filter { $0 != selection })
         self.filters = filters
         for entry in policies.entries where entry.level == 0 {
             if case .node(let node) = entry.origin.scope { exempt.insert(node) }
@@ -70,6 +72,7 @@ struct ReviewSurvey: Sendable {
 
     mutating func add(_ glance: NodeGlance, isSelected: Bool, in fleet: borrowing WatchedFleet) {
         let node = glance.identity
+        if isSelected { hasSelectedNode = true }
         if !askedParts.isEmpty || !filters.parts.isEmpty {
             let labels = fleet.presentLabels(of: node)
             let configured = filters.parts.selections(containing: node, labels: labels)
@@ -92,7 +95,7 @@ struct ReviewSurvey: Sendable {
             FilterParts($0.filter).warnings(of: "the receiver \($0.name)", matched: matched)
         }
         unmatched += filters.windows.flatMap { $0.warnings(of: "a maintenance window", matched: matched) }
-        if matched.contains(asked.whole) { unmatched += asked.warnings(of: "the command", matched: matched) }
+        if hasSelectedNode { unmatched += asked.warnings(of: "the command", matched: matched.union([asked.whole])) }
         return FleetReview(
             degraded: DegradedNode.all(among: peers), unmatched: unmatched,
             unconcerned: filters.receivers.filter { !concerned.contains($0.filter) }.map(\.name))
