@@ -86,7 +86,7 @@ extension SystemTests {
             state: none  # default
             record: off  # default
             limits:
-              nodes: 1000000  # default
+              nodes: auto  # default
               events: 100000  # default
               history: 30d  # default
               history_size: 1GB  # default
