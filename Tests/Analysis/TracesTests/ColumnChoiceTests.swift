@@ -10,6 +10,8 @@ import Testing
         MadeTable("ts,dst_ip,src_ip") { "\($0.seconds),10.0.0.\($0.row % 2),10.0.1.\($0.node)" },
         MadeTable("Zeitpunkt;Standort;Wert") { "\($0.iso);Halle \($0.node);2\($0.row % 7),5" },
         MadeTable("time,host,topic") { "\($0.iso),collector,fleet/\($0.name)" },
+        MadeTable("time,host,floor") { "\($0.iso),collector,\(["cellar", "ground", "roof"][$0.node])" },
+        MadeTable("time,device") { "\($0.iso),4.\($0.node + 1)" },
         MadeTable("timestamp,message_id,count") { "\($0.seconds),\(256 << $0.node),1" },
         MadeTable("host,rx_bytes,tx_power,no2,timestamp") {
             "\($0.name),\($0.row * 1500),14,\($0.row * 7 % 11),\($0.iso)"
@@ -20,6 +22,17 @@ import Testing
     ]
     @Test(arguments: misleading) func `are chosen by their contents as well as their names`(table: MadeTable) {
         table.read().expect()
+    }
+
+    @Test func `are separated by a comma between the number of a node and a time`() {
+        MadeTable(nil) { "door \($0.node + 1),\($0.unixMilliseconds)" }.read().expect()
+        MadeTable(nil) { "hall 2 door \($0.node + 1),\($0.unixMilliseconds)" }.read().expect()
+        MadeTable(nil) { "door \($0.node + 1),\($0.milliseconds)" }.read(TraceOptions(unit: .milliseconds)).expect()
+    }
+
+    @Test func `have no nodes in the readings of a sensor`() {
+        let table = MadeTable("time,sensor", Beat.ofOneNode) { "\($0.iso),20.\($0.row * $0.row % 19 % 4 + 1)" }
+        table.read().expect(Beat.ofOneNode)
     }
 
     private static let times: [MadeTable] = [

@@ -59,6 +59,35 @@ import Testing
         #expect(reading.rows.count == 120 && reading.summary?.columns?.status == nil)
     }
 
+    @Test(arguments: ["uplink_up", "nas_reachable", "tunnel_connected", "pump_online", "sync_success"])
+    func `is known by a word such as up, whatever was checked`(name: String) {
+        Self.table(name, "1", "0").read().expect(Self.early)
+        Self.table("sync_failed", "0", "1").read().expect(Self.early)
+    }
+
+    @Test func `is doubted in a column such as mail_ok that changes often, or stands beside a status`() {
+        let flaky = MadeTable("time,host,mail_ok") { "\($0.iso),\($0.name),\($0.number % 3 == 0 ? 0 : 1)" }
+        flaky.read().expect(warning: #"in the column "mail_ok""#)
+        Self.table("status,mail_ok", "ok,1", "ok,0").read().expect(warning: #"in the column "mail_ok""#)
+    }
+
+    @Test func `is doubted in any column where a lasting word replaces the usual one`() {
+        for table in [Self.log("Draait", "Gestopt"), Self.table("pomp", "Draait", "Gestopt")] {
+            table.read().expect(warning: #"whether "Draait" or "Gestopt""#)
+        }
+    }
+
+    @Test func `is a negative number only in the columns of those nodes that use it as a mark`() {
+        let table = MadeTable("time,probe1,probe2,probe3", Beat.ofOneNode) {
+            "\($0.iso),\($0.number == 9 ? "-99" : "4.\($0.row % 7)"),-20.\($0.row % 5),-99"
+        }
+        func heartbeats(statusColumn: String?) -> [Int]? {
+            table.read(TraceOptions(nodeColumn: "headers", statusColumn: statusColumn)).summary?.nodes.map(\.heartbeats)
+        }
+        #expect(heartbeats(statusColumn: nil) == [39, 40, 0])
+        #expect(heartbeats(statusColumn: "none") == [40, 40, 40])
+    }
+
     @Test func `may be a failure in a second column`() {
         let table = MadeTable("time,host,status,result") {
             "\($0.iso),\($0.name),\($0.number < 30 ? "up" : "down"),\($0.number == 3 ? "timeout" : "ok")"

@@ -284,6 +284,7 @@ def test_an_unknown_status_is_in_the_answer_in_place_of_no_outages(run, header, 
     _, said = replay(run, checks(layout, {"attic": range(100, 130), "porch": []}))
     for text in said, page(run):
         assert "no outages" not in text and re.search(r'The outages are unknown, because .*"Parado"', text)
+        assert "set nothing" not in text
     _, said = replay(run, None, "--success-values", usual)
     assert "Phi found 1 outage." in said and "does not know" not in said
 

@@ -122,8 +122,9 @@ struct ColumnName {
     var isStatus: Bool {
         // An `area_code` is none.
         guard words.last != "code" else { return words.dropLast().last.map(Self.codes.contains) ?? true }
-        // A `battery_ok` is about something else than the check.
-        let isOfCheck = words.dropLast().allSatisfy { Self.checks.contains($0) || Self.nodes.contains($0) }
+        // Whatever is `up` or `reachable` was checked, but a `battery_ok` is about something else than the check.
+        let namesCheck = words.dropLast().allSatisfy { Self.checks.contains($0) || Self.nodes.contains($0) }
+        let isOfCheck = namesCheck || !lastWord(in: Self.qualities)
         return lastWord(in: Self.statuses) || (isSuccess || isFailure) && isOfCheck || isLoss
     }
     /// Whether it may be the state of a device, which is alive in each of its states.
@@ -198,7 +199,8 @@ struct ColumnName {
     private static let codes = set("status state result response resp http exit return error err health")
     private static let checks = set(
         "is was has last check probe ping request response packet packets http tcp icmp connection link network internet "
-            + "site health status test run job scrape error failure")
+            + "site health status test run job scrape")
+    private static let qualities = set("ok available passed error lost timeout")
     private static let messages = set("message msg log text line raw body")
     private static let explanations = set("message msg text reason description")
     private static let successes = set(

@@ -68,8 +68,9 @@ struct NodeChoice {
         let labels = filled.filter { $0.values.count == 1 && $0.name.node > .none }
         var chosen = found.cells ?? stated.first ?? many ?? usual
         var rival = found.rival
-        // A table that names its only sender has other nodes only in a column that is called so too.
-        if !isLog, let hint = found.hint, labels.contains(where: { hint < $0.name.minHintOfOthers }) {
+        // A table that names its only sender has other nodes only in a column that fits better, or is called so too.
+        if !isLog, !found.fitsBetter, let hint = found.hint, labels.contains(where: { hint < $0.name.minHintOfOthers })
+        {
             rival = chosen?.title
             chosen = nil
         }

@@ -15,7 +15,7 @@ struct NodeSearch {
         /// Its header says something else, as `metric` does. The keys of a log are too free for that.
         case otherName
         case numbers, words
-        /// Its values look like `web-1`.
+        /// Its values look like `web-1`, or like `2.1` under a name such as `device`.
         case names
         /// It has addresses, or a name such as `meter_id`.
         case label
@@ -55,6 +55,8 @@ struct NodeSearch {
     /// Nil if all rows belong to one node.
     var cells: TableSample.Column? { best?.cells }
     var hint: Hint? { best?.hint }
+    /// Whether the times alone speak for these nodes, and against the undivided rows.
+    var fitsBetter: Bool { best?.fit == .better }
     /// That of the nodes, or of all rows together.
     var cadence: Cadence { best?.cadence ?? together }
 
@@ -139,7 +141,11 @@ struct NodeSearch {
     private static func hint(of cells: TableSample.Column, after before: TableSample.Column?, isLog: Bool) -> Hint? {
         if cells.name.isPlainlyNodes { return .stated }
         if before?.share(where: { $0.isIgnoringCase("FROM") }) == 1, !cells.isNumeric { return .stated }
-        guard !cells.hasFractions, !cells.hasOnlyLevels else { return nil }
+        guard !cells.hasOnlyLevels else { return nil }
+        if cells.hasFractions {
+            // The column `sensor2` has the readings of one node. So may the column `sensor`, unless its values show a pace.
+            return cells.name.node > .none && !cells.title.contains(where: \.isNumber) ? .names : nil
+        }
         if cells.name.node == .plain { return .sender }
         let events = cells.share { Wording.describesEvent(String(decoding: $0, as: UTF8.self)) }
         // One name may look like a participle, as `billing` does.

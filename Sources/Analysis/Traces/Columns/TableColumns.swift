@@ -11,8 +11,10 @@ struct TableColumns {
     private let sequence: Int?
     private var status: StatusColumn?
     private var marks: FailureMarks
-    /// Judges the cells where each column is a node.
-    private var outcomes: StatusColumn
+    /// Judges the cells where each column is a node; nil if the user says that the table has no statuses.
+    private var outcomes: StatusColumn?
+    /// The column in which Phi itself says whether a message reports a failure.
+    private let ownResult: Int?
     private let titles: [String]
     private let listed: [Int]
     private let headers: [[UInt8]]
@@ -42,6 +44,8 @@ struct TableColumns {
         status?.isOfPings = sample.guessable.contains { $0.name.isRoundTrip && !$0.name.words.contains("response") }
         marks = statuses.marks
         others = OtherColumns(sample, apartFrom: taken.union([status?.column].compactMap(\.self)), node: node)
+        ownResult = sample.fields.result
+        guard options.statusColumn != "none" else { return }
         outcomes = StatusColumn(
             targets: nodes.columns.map(sample.column), successValues: SuccessValues(options.successValues))
     }
@@ -88,7 +92,7 @@ struct TableColumns {
         case .headers(let columns):
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
-                if let failure = outcomes.failure(ofTarget: fields[column]) {
+                if let failure = outcomes?.failure(ofTarget: column, in: fields) {
                     try intake.drop(found, as: failure, of: records)
                 } else {
                     try intake.add(found, of: records)
@@ -141,8 +145,10 @@ struct TableColumns {
         summary.unit = time.unit
         let marked = marks.usedColumn.map { titles[$0] }
         summary.unused = others.shown.filter { $0.column != marked }
-        let possible = isStatusGuessed ? others.possibleStatus(hasStatus: statusColumn != nil) : nil
-        summary.unknownStatuses = outcomes.unknown ?? status?.unknown ?? (possible?.column == marked ? nil : possible)
+        // Phi's own result is `ok` for every word that it does not know.
+        let hasStatus = statusColumn != nil && (statusColumn != ownResult || status?.hasFailures == true)
+        let possible = isStatusGuessed ? others.possibleStatus(hasStatus: hasStatus) : nil
+        summary.unknownStatuses = outcomes?.unknown ?? status?.unknown ?? (possible?.column == marked ? nil : possible)
         summary.remarks += doubts + time.warnings
     }
 }

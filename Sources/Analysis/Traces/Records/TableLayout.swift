@@ -49,8 +49,12 @@ struct TableLayout {
         }
         var found = layouts(Self.declaredSeparator(in: head).map { [$0] } ?? [])
         if found.isEmpty { found = layouts("\t;|,".utf8.map { .byte($0) } + [.none]) }
-        if Self.hasCommasInTimes(head, reader) || head.meanings(\.hasCommasOnlyInNumbers).allSatisfy(\.self) {
-            found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.count <= 1 }
+        found.removeAll { layout in
+            guard layout.separator == .byte(UInt8(ascii: ",")), layout.header.count <= 1 else { return false }
+            if Self.hasCommasInTimes(head, reader) { return true }
+            // In `hall 2 door 1,1742216707`, only a comma that separates cells gives a time.
+            return head.meanings(\.hasCommasOnlyInNumbers).allSatisfy(\.self)
+                && layouts([.blanks]).contains { $0.strength >= layout.strength }
         }
         if !found.contains(where: { $0.key != nil }) {
             let words = layouts([.blanks])
@@ -246,10 +250,10 @@ struct TableLayout {
 }
 
 extension UnsafeRawBufferPointer {
-    /// Whether it is like `7 21,5 40,25`.
+    /// Whether it is like `7 21,5 40,25`. A single number, as in `door 1,500`, makes no table of numbers.
     fileprivate var hasCommasOnlyInNumbers: Bool {
         let words = split(whereSeparator: \.isPadding).map(UnsafeRawBufferPointer.init(rebasing:))
-        return words.count > 1
+        return words.count { $0.contains(where: \.isDecimalDigit) } > 1
             && words.allSatisfy { !$0.has(",") || $0.last != UInt8(ascii: ",") && NumberStyle.isNumber($0) }
     }
 }

@@ -43,10 +43,8 @@ struct FailureMarks {
 
 extension TableSample.Column {
     /// Whether one negative number stands among positive ones. A measurement that can be negative has several, and some near zero.
-    var hasLoneNegative: Bool {
-        values.count > 2 && values.count { $0.withUnsafeBytes { $0.isNegative } } == 1
-            && !map(NumberStyle.wholeNumber).contains(0)
-    }
+    var hasLoneNegative: Bool { values.count > 2 && negatives.count == 1 && !map(NumberStyle.wholeNumber).contains(0) }
+    var negatives: [[UInt8]] { values.filter { $0.withUnsafeBytes { $0.isNegative } } }
 }
 
 extension UnsafeRawBufferPointer {

@@ -34,6 +34,8 @@ struct StatusColumn {
     private var isState = false
     /// Whether the table has the round trips of pings. A timeout is then only a loss.
     var isOfPings = false
+    /// The columns of the nodes in which a negative number marks a missing answer.
+    private var markedTargets: Set<Int> = []
 
     private static let maxKnown = 4096
     private static let infinities = WordList("inf infinity infinite ∞")
@@ -43,7 +45,9 @@ struct StatusColumn {
     init(targets: [TableSample.Column] = [], successValues: SuccessValues? = nil) {
         self.successValues = successValues
         if !targets.isEmpty, targets.allSatisfy({ $0.filled == 0 || $0.isBinary }) { numbers = .zeroFails }
-        isOfPings = targets.allSatisfy(\.name.isRoundTrip) || targets.contains(where: \.hasLoneNegative)
+        // A node that never answers has nothing but the mark of the others.
+        let marks = targets.filter(\.hasLoneNegative).map(\.negatives)
+        markedTargets = Set(targets.filter { $0.name.isRoundTrip || marks.contains($0.negatives) }.map(\.index))
     }
 
     /// - Parameter isStated: Whether the user named the column.
@@ -91,9 +95,10 @@ struct StatusColumn {
     }
 
     /// Judges the cell of a node that has a column of its own.
-    mutating func failure(ofTarget cell: UnsafeRawBufferPointer) -> CheckFailure? {
+    mutating func failure(ofTarget column: Int, in fields: RecordFields) -> CheckFailure? {
+        let cell = fields[column]
         guard cell[0] < UInt8(ascii: "A"), successValues == nil else { return isFailure(cell) ? .down : nil }
-        if isOfPings, cell.isNegative { return .lostPing }
+        if cell.isNegative, markedTargets.contains(column) { return .lostPing }
         return numbers == .zeroFails && NumberStyle.wholeNumber(cell) == 0 ? .down : nil
     }
 

@@ -32,13 +32,19 @@ struct OtherColumns {
     func possibleStatus(hasStatus: Bool) -> TraceSummary.UnusedColumn? {
         let found = varying.first { cells in
             guard cells.values.count <= Self.maxStatuses else { return false }
-            if cells.name.isStatus, !cells.name.isState { return true }
-            let hasWords =
-                cells.name.isAnonymous && cells.share { $0.contains(where: \.isDecimalDigit) } == 0
-                || cells.share(where: StatusWords.isAnswer) > 0
-            guard !hasStatus, hasWords || cells.isBinary else { return false }
+            let name = cells.name
+            if name.isStatus && !name.isState || name.isSuccess || name.isFailure { return true }
             var last: [Int?: Int?] = [:]
-            return zip(nodes, cells.codes).count { last.updateValue($1, forKey: $0) != $1 } * 3 < nodes.count
+            let runs = zip(nodes, cells.codes).count { last.updateValue($1, forKey: $0) != $1 }
+            guard !hasStatus, runs * 3 < nodes.count else { return false }
+            if cells.isBinary || cells.share(where: StatusWords.isAnswer) > 0 { return true }
+            guard name.node < .weak, cells.share(where: { $0.contains(where: \.isDecimalDigit) }) == 0 else {
+                return false
+            }
+            // A header may name any state. It is like a status if one word is usual, and the others last for several rows.
+            let usual = cells.values.indices.map { code in cells.codes.count { $0 == code } }.max() ?? 0
+            let unusual = nodes.count - usual
+            return name.isAnonymous || unusual * 2 < usual && runs - last.count <= unusual
         }
         return found.map { .init($0) }
     }

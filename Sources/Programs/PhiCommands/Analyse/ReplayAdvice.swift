@@ -26,6 +26,10 @@ struct ReplayAdvice {
             sentences = [Self.remedy(for: falseAlerts)]
             return
         }
+        guard report.inputs.allSatisfy({ $0.unknownStatusClause == nil }) else {
+            sentences = ["Phi must know the statuses before it can say whether the settings suit this file."]
+            return
+        }
         let verdict = report.hasRecordedSettings ? "The settings suit this recording" : "The default suits this file"
         let reason =
             falseAlerts.count == 0
