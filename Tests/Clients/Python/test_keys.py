@@ -15,9 +15,9 @@ import phi_detector as phi
 import pytest
 import zmq
 from harness import until
-from phi_detector import _liveness
+from phi_detector import _gate, _liveness
 from phi_detector._gate import Gate
-from phi_detector._host import rendezvous
+from phi_detector._host import prompt, rendezvous
 from phi_detector._host.waiting import wait_for_input
 from support import BOUND, changes, needs, read, verdicts
 
@@ -160,6 +160,18 @@ sys.exit(2 + phi.Client(timeout=60).status()["nodes"])
     assert verdicts(read(secured.feed(), to="suspected"), "n") == ["learning", "left", "suspected"]
 
 
+def test_a_late_heartbeat_passes_the_gate_without_another_poll(secured, keys, monkeypatch):
+    """Once the node is known, the gate does nothing after a poll."""
+    monkeypatch.setattr("phi_detector._sender._LATE", -3600)
+    monkeypatch.setattr(_gate, "_HURRY_TIME", 1)
+    with phi.heartbeat("lab", "n", every=0.1, to=secured.heartbeats, **keys) as node, monkeypatch.context() as patch:
+        assert node.wait_until_known(BOUND)
+        [known] = until("the node", secured.client.nodes)
+        advance = Gate.advance
+        patch.setattr(Gate, "advance", lambda gate, now: gate._heartbeat_interval or advance(gate, now))
+        until("further heartbeats", lambda: secured.client.nodes()[0]["sequence"] > known["sequence"] + 20)
+
+
 def test_a_forked_child_does_not_keep_the_connection(secured):
     program = secured.script("""
         with phi.heartbeat("lab", "n", every=3600) as node:
@@ -224,9 +236,13 @@ def open_gate(listener, heartbeat_interval=None):
             yield gate, client, server
 
 
+@pytest.mark.parametrize("has_ctypes", [True, False])
 @pytest.mark.parametrize("is_upward", [False, True])
-def test_the_gate_passes_on_all_that_was_sent_before_a_close(listener, is_upward):
+def test_the_gate_passes_on_all_that_was_sent_before_a_close(listener, monkeypatch, is_upward, has_ctypes):
     """The data is larger than the buffers of the sockets, so the gate has to wait for the reader."""
+    monkeypatch.setattr(_liveness, "HANDSHAKE_IVL", 1000 * BOUND)
+    if not has_ctypes:
+        monkeypatch.setattr(prompt, "_libc", None)
     data = GREETING + WELCOME + random.Random(1).randbytes(8_000_000)
     with open_gate(listener) as (gate, client, server):
         writer, reader = (client, server) if is_upward else (server, client)
@@ -236,10 +252,55 @@ def test_the_gate_passes_on_all_that_was_sent_before_a_close(listener, is_upward
 
 
 def test_a_server_that_answers_no_ping_is_given_up_in_the_time_of_libzmq(listener):
-    with open_gate(listener, heartbeat_interval=1) as (gate, _, _):
+    with open_gate(listener, heartbeat_interval=1) as (gate, client, server):
+        server.sendall(GREETING + WELCOME + b"ready")
+        drive(gate, lambda: select.select([client], [], [], 0)[0] and client.recv(1000).endswith(b"ready"))
         while gate.is_open:
             gate.advance(now := gate.wake_up)
         assert 1000 * now == _liveness.HEARTBEAT_IVL + _liveness.HEARTBEAT_TIMEOUT and "does not answer" in gate.problem
+
+
+@pytest.mark.parametrize("heartbeat_interval", [None, 1])
+def test_a_handshake_that_trickles_is_given_up_in_the_time_of_libzmq(listener, heartbeat_interval):
+    with open_gate(listener, heartbeat_interval) as (gate, _, server):
+        for byte in GREETING:
+            server.sendall(bytes([byte]))
+            gate.advance(now := gate.wake_up)
+            if not gate.is_open:
+                break
+        assert 1000 * now == _liveness.HANDSHAKE_IVL
+
+
+def test_a_late_handshake_passes_on_the_reply_in_the_same_turn(listener, monkeypatch):
+    monkeypatch.setattr(_gate, "_HURRY_TIME", BOUND)
+    with open_gate(listener) as (gate, client, server):
+        client.setblocking(True)
+        with subprocess.Popen(["head", "-c64"], stdin=client, stdout=client):
+            server.sendall(GREETING)
+            wait_for_input(gate.sources, BOUND)
+            gate.advance(gate.wake_up)
+        assert server.recv(1000) == GREETING
+
+
+def test_the_gate_copies_without_a_call_that_gives_up_the_interpreters_lock(listener):
+    """A profile shows the calls of built-in functions, and none that go through ctypes."""
+    calls = set()
+
+    def note(_, event, function):
+        if event == "c_call" and (function.__module__ in ("posix", "select") or isinstance(function.__self__, socket.SocketType)):
+            calls.add(function.__name__)
+
+    with open_gate(listener, heartbeat_interval=1) as (gate, client, server):
+        for writer, reader, data in (server, client, GREETING + WELCOME), (client, server, b"heartbeat"):
+            writer.sendall(data)
+            wait_for_input(gate.sources, BOUND)
+            sys.setprofile(note)
+            try:
+                gate.advance(0)
+            finally:
+                sys.setprofile(None)
+            assert reader.recv(1000) == data
+    assert calls <= {"fileno", "strerror"} and isinstance(prompt._libc, ctypes.PyDLL)
 
 
 def test_a_pause_of_the_program_is_no_silence_of_the_server(listener):

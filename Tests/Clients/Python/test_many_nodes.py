@@ -63,6 +63,7 @@ def test_starting_and_ending_a_node_take_no_more_steps_among_many(detector):
 
 def test_nodes_share_threads_and_each_has_its_connection_and_its_end(detector, monkeypatch):
     monkeypatch.setattr(contexts, "MAX_CONNECTIONS", 60)
+    monkeypatch.setattr(tasks, "THREADS_BEFORE_SHARING", 4)
     feed = detector.feed()
     read(feed, kind="live")
     threads, descriptors = use()
@@ -109,6 +110,7 @@ def test_a_node_that_waits_to_say_goodbye_stops_no_neighbour(detector, monkeypat
     answers = threading.Event()
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: answers.wait(2 * BOUND) and [])
     monkeypatch.setattr("phi_detector._sender.STARTING_TIME", 3600)
+    monkeypatch.setattr(tasks, "THREADS_BEFORE_SHARING", 1)
     with phi.heartbeat("lab", "n", every=0.1, to=detector.heartbeats):
         stuck = phi.heartbeat("lab", "stuck", to="tcp://detector.invalid:1", insecure=True)
         threading.Thread(target=stuck.leave).start()
@@ -131,7 +133,8 @@ def test_a_node_that_reads_one_subscription_in_a_step_is_still_heard(monkeypatch
             assert server.poll(1000 * BOUND)
 
 
-def test_a_task_that_always_has_input_or_raises_stops_no_other(capsys):
+def test_a_task_that_always_has_input_or_raises_stops_no_other(capsys, monkeypatch):
+    monkeypatch.setattr(tasks, "THREADS_BEFORE_SHARING", 1)
     steps, ended = collections.Counter(), []
     reader, writer = socket.socketpair()
     writer.send(b"never read")
@@ -158,7 +161,29 @@ def test_a_task_that_always_has_input_or_raises_stops_no_other(capsys):
     assert ended == ["broken", "timed", "flooded"] and steps["longest wait"] <= 2 and "ValueError: broken" in capsys.readouterr().err
 
 
-def test_no_task_is_lost_or_run_twice_while_threads_begin_and_end():
+@pytest.mark.parametrize("per_thread", [1, 3])
+def test_tasks_share_threads_only_when_there_are_many_and_then_evenly(per_thread):
+    until("the end of earlier tasks", lambda: not tasks._loops)
+    count, threads, ended = per_thread * tasks.THREADS_BEFORE_SHARING, [], []
+    is_done = False
+
+    def waiting():
+        threads.append(threading.get_ident())
+        while not is_done:
+            yield tasks.Wait([], time.monotonic() + 0.1)
+
+    try:
+        for _ in range(count):
+            tasks.start(waiting(), lambda: ended.append(None), load=1)
+        until("all starts", lambda: len(threads) == count)
+    finally:
+        is_done = True
+    until("all ends", lambda: len(ended) == count)
+    assert set(collections.Counter(threads).values()) == {per_thread}
+
+
+def test_no_task_is_lost_or_run_twice_while_threads_begin_and_end(monkeypatch):
+    monkeypatch.setattr(tasks, "THREADS_BEFORE_SHARING", 1)
     ended = []
 
     def short():

@@ -29,6 +29,8 @@ _OPTIONS: Options = [
     (zmq.HANDSHAKE_IVL, _liveness.HANDSHAKE_IVL),
     (zmq.RECONNECT_IVL, 1 << 29),  # ms: never. With -1, libzmq would not report an attempt that fails.
 ]
+#: The gate has the usual limit. That of libzmq also counts the time in which the gate waits for the interpreter's lock.
+_HANDSHAKE_IVL_WITH_GATE = 12 * _liveness.HANDSHAKE_IVL
 _LOOKUP_INTERVAL = 1.0  # s
 _MIN_LOOKUP_POLL = 0.02  # s
 _MAX_LOOKUP_POLL = 0.25  # s; many nodes that wait for a slow resolver must leave time for the others
@@ -146,10 +148,6 @@ class Connection:
             self._is_finishing = False
             self._end_of_linger = math.inf
             self._next_attempt = now
-        if gate := self._driven_gate:
-            gate.advance(now)
-            if now >= self._end_of_linger:
-                gate.close()
         while self._monitor is not None and has_input(self._monitor):
             event = _read_event(self._monitor)
             if event.kind == zmq.EVENT_CONNECTED:
@@ -157,6 +155,11 @@ class Connection:
             elif event.kind == zmq.EVENT_MONITOR_STOPPED:
                 self._awaits_release = False
             self._apply(event.kind, now)
+        # After the events, so that the calls for a new connection take nothing from the time that the server allows for the handshake.
+        if gate := self._driven_gate:
+            gate.advance(now)
+            if now >= self._end_of_linger:
+                gate.close()
         # What a detector sent before it ended is read first.
         if now >= self._next_attempt and not self.has_message:
             self._close_socket()
@@ -174,6 +177,11 @@ class Connection:
         if self._socket is not None and self.is_connected:
             with contextlib.suppress(zmq.Again):
                 self._socket.send(frame, zmq.DONTWAIT)
+
+    def hurry(self) -> None:
+        """After `send`, in a program that is slow to give the interpreter's lock back: the frame passes the gate without another poll."""
+        if gate := self._driven_gate:
+            gate.hurry()
 
     def set_subscribed(self, topic: bytes, is_subscribed: bool) -> None:
         """For the present socket, and for those of later attempts."""
@@ -287,6 +295,7 @@ class Connection:
             socket.set(zmq.CURVE_PUBLICKEY, zmq.curve_public(self.endpoint.secret_key.encode()))
             socket.set(zmq.CURVE_SERVERKEY, self.endpoint.server_key.encode())
             socket.set(zmq.HEARTBEAT_TIMEOUT, 0)  # the gate judges the answers to pings
+            socket.set(zmq.HANDSHAKE_IVL, _HANDSHAKE_IVL_WITH_GATE)
             self._gate = Gate(address, self._heartbeat_interval)
             address = self._gate.address
             if self._is_unattended:

@@ -3,6 +3,8 @@
 `_core/handshake.py` describes the fault. libzmq has no option against it, and reports the same events for a true and a false server. The
 program `phi` fills the uninitialised memory with random bytes, which takes code in C. So this package makes the connection itself, lets
 libzmq connect to a Unix socket, and copies the bytes between the two. They stay encrypted, and libzmq does all cryptography.
+
+A program may hold the interpreter's lock for long. So from the connection to the server on, the gate makes no call that gives the lock up.
 """
 import _socket
 import contextlib
@@ -13,17 +15,18 @@ import time
 
 from . import _liveness
 from ._core.handshake import Fault, Opening
+from ._host import prompt
 from ._host.descriptors import Uninherited
 from ._host.rendezvous import Rendezvous
-from ._host.retransmission import pace
+from ._host.retransmission import pace_socket
 from ._host.threads import start_real_thread
 from ._host.waiting import Source, Writable, wait_for_input
 
 NOT_ACCEPTED = "nothing accepts the connection: check that 'phi detect' runs there"
 _NO_PROOF = "the server skips the part of the handshake that proves its key, so it is not the detector: check who answers at this address"
 _CHUNK = 65_536  # bytes
-_NO_SIGNAL = getattr(_socket, "MSG_NOSIGNAL", 0)
-_STEP = 1.0  # s; a thread looks this often whether its gate is still needed, and the wait for the answer to a ping counts in such steps
+_STEP = 1.0  # s; a thread looks this often whether its gate is still needed, and the waits for the handshake and for a ping count in such steps
+_HURRY_TIME = 0.01  # s; libzmq usually needs far less
 
 
 class Gate:
@@ -33,7 +36,10 @@ class Gate:
     """
 
     def __init__(self, server: str, heartbeat_interval: float | None) -> None:
-        """`server` is a ZeroMQ endpoint without a host name. With an interval, libzmq must ping, and leave the timeout to the gate."""
+        """`server` is a ZeroMQ endpoint without a host name. With an interval, libzmq must ping, and leave the timeout to the gate.
+
+        The gate also limits the time of the handshake, until the server's last command begins.
+        """
         #: Why the gate has closed, if it knows more than libzmq.
         self.problem = ""
         self.has_reached_server = False
@@ -77,6 +83,12 @@ class Gate:
         except OSError as error:
             self._end(f"cannot open a socket: {error}")
 
+    def hurry(self) -> None:
+        """Passes on what libzmq is about to write. It waits a moment for that, and keeps the interpreter's lock meanwhile."""
+        client = self._client if self.is_open and self.has_reached_server else None
+        if client and not client.unsent and prompt.is_ready(client.socket.fileno(), _HURRY_TIME) and client.read():
+            client.write_to(self._server)
+
     def run_in_background(self) -> None:
         """For a connection whose owner may do other work for long. Raises RuntimeError if the process can have no further thread."""
         start_real_thread(self._run)
@@ -107,20 +119,20 @@ class Gate:
 
     def _check_connection(self, now: float) -> None:
         server = self._server.socket
-        try:
-            server.getpeername()
-        except OSError:
-            if server.getsockopt(_socket.SOL_SOCKET, _socket.SO_ERROR) or now >= self.wake_up:
-                self._end(NOT_ACCEPTED)
+        is_decided = prompt.is_ready(Writable(server.fileno()))
+        if not is_decided and now < self.wake_up:
+            return
+        if not is_decided or server.getsockopt(_socket.SOL_SOCKET, _socket.SO_ERROR):
+            self._end(NOT_ACCEPTED)
             return
         self.has_reached_server = True
-        self._note_answer(now)
+        self.wake_up = now + _STEP
         if server.family == _socket.AF_UNIX:
             return
         # These are the options that the connection would have from libzmq.
         server.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
         if self._heartbeat_interval is not None:
-            pace(server.fileno(), self._heartbeat_interval)
+            pace_socket(server, self._heartbeat_interval)
             with contextlib.suppress(AttributeError, OSError):  # not every system has it
                 server.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_USER_TIMEOUT, _liveness.TCP_MAXRT)
 
@@ -128,13 +140,17 @@ class Gate:
         server = self._server
         if client.read() or client.unsent:
             client.write_to(server)
-        if server.read():
+        if has_news := server.read():
             if fault := self._opening.check(server.unsent):
                 self._end(_NO_PROOF if fault is Fault.NO_WELCOME else "")
                 return
-            self._note_answer(now)
+            if self._opening.is_over:
+                self._note_answer(now)
         if server.unsent:
             server.write_to(client)
+        # The server limits the time of the handshake too, however seldom the program lets this thread run.
+        if has_news and not self._opening.is_over and (self._unanswered_steps > 0 or now >= self.wake_up):
+            self.hurry()
         if client.has_ended or server.has_ended:
             self._end("")
         elif now >= self.wake_up:
@@ -145,8 +161,10 @@ class Gate:
         self.wake_up = math.inf if self._heartbeat_interval is None else now + _liveness.HEARTBEAT_IVL / 1000
 
     def _note_silence(self, now: float) -> None:
-        """libzmq has sent a ping by now. While the program keeps the interpreter's lock, no ping passes, and that counts as one step."""
-        if self._unanswered_steps * _STEP >= _liveness.HEARTBEAT_TIMEOUT / 1000:
+        """The handshake or a ping is under way. While the program keeps the interpreter's lock, nothing passes, and that counts as one step."""
+        if not self._opening.is_over and (self._unanswered_steps + 1) * _STEP >= _liveness.HANDSHAKE_IVL / 1000:
+            self._end("")
+        elif self._opening.is_over and self._unanswered_steps * _STEP >= _liveness.HEARTBEAT_TIMEOUT / 1000:
             self._end("it does not answer, and may be stopped or cut off")
         else:
             self._unanswered_steps += 1
@@ -188,7 +206,7 @@ class _End:
         if self.unsent:
             return False
         try:
-            self.unsent = self.socket.recv(_CHUNK)
+            self.unsent = prompt.receive(self.socket, _CHUNK)
         except BlockingIOError:
             return False
         except OSError:
@@ -198,7 +216,7 @@ class _End:
 
     def write_to(self, other: "_End") -> None:
         try:
-            self.unsent = self.unsent[other.socket.send(self.unsent, _NO_SIGNAL):]
+            self.unsent = self.unsent[prompt.send(other.socket, self.unsent):]
         except BlockingIOError:
             pass
         except OSError:

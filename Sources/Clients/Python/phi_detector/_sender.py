@@ -32,6 +32,8 @@ _START_DELAY = 0.05
 _LOAD_WITH_KEYS = 4
 #: Seconds between the first heartbeat and the report of it. On a busy machine, libzmq's thread then has its turn before the report.
 _REPORT_DELAY = 0.05
+#: A sender that wakes this many seconds late has probably waited for the interpreter's lock, and would do so again after its next poll.
+_LATE = 0.05
 
 
 class Ending(enum.Enum):
@@ -102,6 +104,7 @@ class Sender:
         self._is_subscribed = False
         self._is_known = False
         self._report_known_at = math.inf
+        self._wake_up = math.inf
         self._unread = b""
         self._is_ending = False
         self._report: Report | None = None
@@ -155,6 +158,9 @@ class Sender:
         now = time.monotonic()
         if (frame := self._pacing.frame(now)) and not self._owner.is_stopped() and not self._is_stalled(now):
             self._send(frame)
+            for detector in self._detectors:
+                if detector.prefixes and now > self._wake_up + _LATE:
+                    detector.connection.hurry()
             if not self._is_known and any(detector.prefixes for detector in self._detectors):
                 self._is_known = True
                 self._report_known_at = time.monotonic() + _REPORT_DELAY
@@ -166,7 +172,8 @@ class Sender:
         if self._is_subscribed != any(detector.prefixes for detector in self._detectors):
             self._is_subscribed = not self._is_subscribed
             self._owner.note_subscribed(self._is_subscribed)
-        return min(now + self._owner.check_interval, self._pacing.wake_up(now), self._report_known_at, *(detector.wake_up for detector in self._detectors))
+        self._wake_up = min(self._pacing.wake_up(now), self._report_known_at, *(detector.wake_up for detector in self._detectors))
+        return min(now + self._owner.check_interval, self._wake_up)
 
     def _is_stalled(self, now: float) -> bool:
         """Whether a watchdog has expired. It logs when that begins."""

@@ -11,6 +11,7 @@ _GREETING_SIZE = 64
 _GREETING = {0: range(0xFF, 0x100), 9: range(0x7F, 0x80), 10: range(3, 0x100)}
 #: The flags of a short command, the size of this one, and its name.
 _WELCOME = b"\x04\xa8\x07WELCOME"
+_END_OF_WELCOME = _GREETING_SIZE + 2 + _WELCOME[1]
 
 
 class Fault(enum.Enum):
@@ -25,9 +26,16 @@ class Opening:
 
     def __init__(self) -> None:
         self._start = b""
+        self._count = 0
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the server has gone on after WELCOME, which it does when it has the client's last command of the handshake."""
+        return self._count > _END_OF_WELCOME
 
     def check(self, data: bytes) -> Fault | None:
         """Call it before libzmq gets the data. After a fault, libzmq must get nothing more."""
+        self._count += len(data)
         self._start += data[:_GREETING_SIZE + len(_WELCOME) - len(self._start)]
         if any(position < len(self._start) and self._start[position] not in values for position, values in _GREETING.items()):
             return Fault.GREETING

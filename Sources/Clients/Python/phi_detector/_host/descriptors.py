@@ -5,12 +5,14 @@ import os
 import weakref
 from collections.abc import Iterator
 
+from . import prompt
+
 
 def check_free(count: int) -> None:
     """Raises OSError unless this many further descriptors can be opened. libzmq aborts the process if it lacks one for its threads."""
     with contextlib.ExitStack() as stack:
         for _ in range(count):
-            stack.callback(os.close, os.open(os.devnull, os.O_RDONLY))
+            stack.callback(prompt.close, prompt.open_null())
 
 
 @contextlib.contextmanager

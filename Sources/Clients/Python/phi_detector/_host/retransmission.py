@@ -1,4 +1,5 @@
 """Makes TCP repeat a lost packet at the pace of heartbeats. docs/reference/protocol.md#lossy-links has the reasons."""
+import _socket
 import contextlib
 import socket
 import struct
@@ -17,10 +18,16 @@ def limit(interval: float, round_trip: float) -> float:
 
 
 def pace(descriptor: int, interval: float) -> None:
+    """For a connection of libzmq."""
+    with contextlib.suppress(OSError), borrowed_socket(descriptor) as connection:
+        pace_socket(connection, interval)
+
+
+def pace_socket(connection: _socket.socket, interval: float) -> None:
     """Where the system lacks an option, the TCP connection works without it."""
     if sys.platform != "linux":
         return
-    with contextlib.suppress(OSError), borrowed_socket(descriptor) as connection:
+    with contextlib.suppress(OSError):
         (microseconds,) = _ROUND_TRIP.unpack(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _ROUND_TRIP.size))
         connection.setsockopt(socket.IPPROTO_TCP, _TCP_THIN_LINEAR_TIMEOUTS, 1)
         connection.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, round(1000 * limit(interval, microseconds / 1e6)))

@@ -1,14 +1,16 @@
-"""Runs the senders of a process on a few real threads.
+"""Runs the senders of a process on real threads.
 
 A task is a generator that never waits itself: it yields what it waits for. So a task whose peer is stuck costs its neighbours nothing.
 
 A thread for each of 1,000 tasks would spend most of its time handing the interpreter's lock on. One thread for all would be too slow in a
 program that computes, where a thread can wait 5 ms for that lock after each system call, and only several threads overlap these waits.
-So tasks fill one thread after the other, and each thread gets only as much work as it can do in such a program.
+A call of the program into C can make each of these waits far longer. So the first tasks have a thread each. Later ones join the thread
+with the least work, and each thread gets only as much work as it can do in a program that computes.
 """
 import _socket
 import collections
 import contextlib
+import operator
 import os
 import time
 import traceback
@@ -23,6 +25,8 @@ from .waiting import Source, descriptors_of, has_input, milliseconds, wait_for_i
 
 #: The heartbeats per second that tasks may send together on one thread. A faster task has a thread to itself.
 MAX_LOAD = 16
+#: Tasks share threads only when there are this many.
+THREADS_BEFORE_SHARING = 32
 
 
 class Wait(NamedTuple):
@@ -48,7 +52,8 @@ def run(steps: Steps) -> None:
 def start(steps: Steps, clean_up: Callable[[], None], load: int) -> None:
     """On another thread, which calls `clean_up` when the task has ended or raised. `load` is at least 1."""
     task = _Task(steps, clean_up, load)
-    if not any(loop.accept(task) for loop in reversed(list(_loops))):
+    loops = list(_loops)
+    if len(loops) < THREADS_BEFORE_SHARING or not min(loops, key=operator.attrgetter("load")).accept(task):
         _Loop(task)
 
 
@@ -70,6 +75,8 @@ class _Loop:
     """
 
     def __init__(self, first: _Task) -> None:
+        #: Only a hint, since two threads may set it at once.
+        self.load = first.load
         self._loads = {first: first.load}
         self._new_tasks = collections.deque([first])
         self._is_retired = False
@@ -94,6 +101,7 @@ class _Loop:
         if sum(self._loads.values()) + task.load > MAX_LOAD:
             return False
         self._loads[task] = task.load
+        self.load = sum(self._loads.values())
         self._new_tasks.append(task)
         # The thread retires before its last look at the new tasks. So whichever thread removes this task from there has it.
         if self._is_retired:
@@ -159,6 +167,7 @@ class _Loop:
         self._watch(task, {})
         self._tasks.remove(task)
         del self._loads[task]
+        self.load = sum(self._loads.values())
         try:
             task.clean_up()
         except Exception:  # noqa: BLE001
