@@ -127,7 +127,7 @@ def test_a_repeated_option_that_cannot_add_up_is_refused(bed, monkeypatch, optio
 def test_a_replay_names_its_dead_and_shows_dropped_rows(bed):
     rows = [f"{1_700_000_000 + time},{node},{int(node != 'low' or time < 250)}" for time in range(300) for node in ("up", "dead", "low")
             if node != "dead" or time < 100]
-    (bed.folder / "trace.csv").write_text("\n".join(["time,id,battery_ok", *rows]))
+    (bed.folder / "trace.csv").write_text("\n".join(["time,id,success", *rows]))
     assert "50 failed checks, like 1700000250,low,0" in bed.stack.start(bed.program, "replay", "trace.csv").whole_log()
     line = ["replay", "trace.csv", "--status-column=none"]
     assert [death["node"] for death in json.loads(bed.run(*line, "--json"))["deaths"]] == ["dead"]

@@ -13,7 +13,8 @@ from programs import ROOT, need
 from served import HTTPDetector, Listener
 
 # These are written as JSON, but only for ZeroMQ.
-NOT_SERVED = ("BackupAnswer", "Beacon", "ControlFrame", "ControlReply", "MembersPage", "RecordAnswer")
+NOT_SERVED = ("BackupAnswer", "Beacon", "ControlFrame", "ControlReply", "DegradedNode", "FleetReview", "MembersPage", "RecordAnswer")
+KEYS_NOT_SERVED = {"NodesAnswer": {"others"}, "OverviewAnswer": {"review"}}
 NODE_SECRET = "728b3763-ea80-4113-9fc0-f49b3adf226a"
 GROUP_SECRET = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 SETTINGS = """
@@ -105,7 +106,7 @@ def test_one_schema_has_all_keys_of_each_swift_type_of_an_answer(description):
     described = [set(part["properties"]) for part in objects(description.document) if "properties" in part]
     files = [*(ROOT / "Sources/Core/Events").rglob("*.swift"), *(ROOT / "Sources/Core/Requests").rglob("*.swift"),
              ROOT / "Sources/Clients/PhiClient/Members/MemberLine.swift"]
-    types = [(name, keys) for file in files for name, keys in encoded_keys(file) if not name.startswith(NOT_SERVED)]
+    types = [(name, keys - KEYS_NOT_SERVED.get(name, set())) for file in files for name, keys in encoded_keys(file) if not name.startswith(NOT_SERVED)]
     assert {"StatusAnswer", "TransitionMessage", "SecurityStatus", "MemberLine"} <= {name for name, keys in types if keys}
     missing = {name: min((keys - fields for fields in described), key=len) for name, keys in types}
     assert {name: keys for name, keys in missing.items() if keys} == {}

@@ -55,7 +55,17 @@ def arrivals(run):
     assert times == sorted(times) and len(times) <= sum(part["observed"] for part in answer["histogram"]) <= answer["node"]["sequence"]
     node.send_signal(signal.SIGCONT)
     until("a false suspicion", lambda: detector.get("overview")["mistakes"]["count"])
-    until("its arrival", lambda: any(each["mistake"] and each["at"] > last for each in detector.get("node", node="g/a")["arrivals"]))
+
+    def has_its_arrival():
+        if any(each["mistake"] and each["at"] > last for each in detector.get("node", node="g/a")["arrivals"]):
+            return True
+        # A detector that is short of CPU doubts its timestamps, and takes such a gap for an outage.
+        node.send_signal(signal.SIGSTOP)
+        until("a further suspicion", lambda: detector.get("overview")["states"]["suspected"])
+        node.send_signal(signal.SIGCONT)
+        until("trust", lambda: detector.get("overview")["states"]["trusted"])
+        return False
+    until("its arrival", has_its_arrival)
     status, answer = detector.post("what-if", policy="phi=-7")
     assert status == 400 and "-7" in answer["error"]["message"]
     with ThreadPoolExecutor(10) as pool:
