@@ -53,12 +53,13 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let first = try await bed.persistentDetector(floor: 20)
                 let watch = try await bed.watch(first, from: "beginning")
-                let node = try bed.beat("node", to: first, every: "50ms")
+                // A detector learns no gap while its own timestamps are late by half an interval.
+                let node = try bed.beat("node", to: first, every: "2s")
                 try await watch.transition(of: "node", to: .trusted)
                 var samples = 0
-                try await eventually("30 heartbeats were learned from") {
+                try await eventually("two gaps were learned") {
                     samples = try await bed.status(of: first).nodes.first?.samples ?? 0
-                    return samples >= 30
+                    return samples >= 2
                 }
                 node.crash()
                 first.program.terminate()
