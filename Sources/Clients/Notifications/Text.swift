@@ -4,6 +4,15 @@ import PhiIncidents
 
 /// A delivery in words for people, without markup.
 struct Text: Hashable, Sendable {
+    struct Line: Hashable, Sendable {
+        let text: String
+        /// Whether a job has printed it.
+        let isOutput: Bool
+
+        init(_ text: String) { (self.text, isOutput) = (text, false) }
+        /// The mark keeps a job's words apart from Phi's.
+        init(output: String) { (text, isOutput) = ("| " + output, true) }
+    }
     /// How much of a delivery the text may have.
     struct Size {
         /// Of one incident.
@@ -19,24 +28,28 @@ struct Text: Hashable, Sendable {
         static let long = Size(
             nodes: Incident.maxNamedNodes, incidents: 200, bytesWithRuns: 200_000, bytesPerLine: 20_000)
 
-        /// As many runs as fit beside the summaries.
-        fileprivate func lines(of runs: [String], beside summaries: [String]) -> [String] {
+        /// As many runs and outputs of these incidents as fit beside the summaries.
+        fileprivate func lines(ofJobsIn incidents: [Incident], beside summaries: [String]) -> [Line] {
+            let blocks = incidents.flatMap(\.runs).map { [Line($0)] } + incidents.flatMap(\.outputBlocks)
             var bytes = summaries.reduce(0) { $0 + $1.utf8.count }
-            let fitting = runs.prefix { run in
-                bytes += run.utf8.count
+            let fitting = blocks.prefix { block in
+                bytes += block.text.utf8.count
                 return bytes <= bytesWithRuns
             }
-            return fitting + (fitting.count < runs.count ? ["Further failures: see 'phi incidents'"] : [])
+            return fitting.joined()
+                + (fitting.count < blocks.count ? [Line("Further failures: see 'phi incidents'")] : [])
         }
     }
 
     /// In ASCII, and without anything that a node has chosen.
     let title: String
     let headline: String
-    /// The lines after the headline. They end with the sender and the link.
-    let details: String
-    /// The same for a text that has the title instead of the headline.
-    let body: String
+    /// What follows the headline, before the sender and the link.
+    let lines: [Line]
+    let sender: String
+    let link: String?
+    /// Of the only incident.
+    private let summary: String?
     /// Whether it says that something needs a person.
     let isAlarm: Bool
     let isRecovery: Bool
@@ -48,21 +61,22 @@ struct Text: Hashable, Sendable {
         let clock = ReceiverClock(delivery.receiver)
         // A job's own words about its failure are in the summary, so that line may be longer.
         headline = delivery.headline.cut(toBytes: 3 * size.bytesPerLine)
-        var summary = ""
-        let lines: [String]
         if let message = messages.first, messages.count == 1 {
             title = "Phi: incident \(message.word)" + (message.wasMissed && isAlarm ? " earlier, and over by now" : "")
-            summary =
-                clock.localized(message.incident).summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine) + "\n"
-            lines = message.incident.details(size, clock)
+            let incident = clock.localized(message.incident)
+            summary = incident.summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine)
+            lines = incident.details(size, clock)
         } else {
             title = Self.title(of: messages)
+            summary = nil
             lines = Self.list(messages, size, clock)
         }
-        details = (lines + ["Sent by \(delivery.origin.name)"] + [delivery.linkForPeople].compactMap(\.self)).joined(
-            separator: "\n")
-        body = summary + details
+        sender = "Sent by \(delivery.origin.name)"
+        link = delivery.linkForPeople
     }
+
+    /// All that follows the title.
+    var body: String { ([summary] + lines.map(\.text) + [sender, link]).compactMap(\.self).joined(separator: "\n") }
 
     private static func title(of messages: [Message]) -> String {
         if messages.allSatisfy(\.wasMissed) {
@@ -73,7 +87,7 @@ struct Text: Hashable, Sendable {
     }
 
     /// One line for each incident, the firing ones first.
-    private static func list(_ messages: [Message], _ size: Size, _ clock: ReceiverClock) -> [String] {
+    private static func list(_ messages: [Message], _ size: Size, _ clock: ReceiverClock) -> [Line] {
         let firing = messages.filter { $0.phase == .firing }
         let ordered = firing + messages.filter { $0.phase != .firing }
         let lines = ordered.prefix(size.incidents).map { message in
@@ -87,11 +101,13 @@ struct Text: Hashable, Sendable {
                 .cut(toBytes: size.bytesPerLine)
         }
         let rest = messages.count - lines.count
-        let runs = size.lines(
-            of: firing.flatMap { clock.localized($0.incident).runs } + firing.flatMap(\.incident.outputBlocks),
-            beside: lines)
-        return lines + runs + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
+        let ofJobs = size.lines(ofJobsIn: firing.map { clock.localized($0.incident) }, beside: lines)
+        return lines.map { Line($0) } + ofJobs + (rest > 0 ? [Line("and \(rest) more: see 'phi incidents'")] : [])
     }
+}
+
+extension [Text.Line] {
+    var text: String { map(\.text).joined(separator: "\n") }
 }
 
 extension Message {
@@ -108,22 +124,24 @@ extension Message {
 }
 
 extension Incident {
-    /// What a person needs to know beside the summary, one fact in each line.
-    func details(_ size: Text.Size, _ clock: ReceiverClock) -> [String] {
-        let local = clock.localized(self)
+    /// What a person needs to know beside the summary, one fact in each line. Ask an incident that the clock has localized.
+    func details(_ size: Text.Size, _ clock: ReceiverClock) -> [Text.Line] {
         let lines = [
             pauseLine(clock), nodeLine(naming: size.nodes), labelLine, timeLine(clock),
-            local.cause.map { "The alert was: \($0)" },
+            cause.map { "The alert was: \($0)" },
         ]
         let ofHost = [host?.escapingControls.cut(toBytes: size.bytesPerLine)].compactMap(\.self)
-        let ofJobs = size.lines(of: local.runs + outputBlocks, beside: [summary] + ofHost)
-        return (ended == nil ? ofHost + ofJobs : [])
-            + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+        let ofJobs = size.lines(ofJobsIn: [self], beside: [summary] + ofHost)
+        return (ended == nil ? ofHost.map { Text.Line($0) } + ofJobs : [])
+            + lines.compactMap(\.self).map { Text.Line($0.escapingControls.cut(toBytes: size.bytesPerLine)) }
     }
 
-    /// The mark before each line keeps a job's words apart from Phi's.
-    fileprivate var outputBlocks: [String] {
-        outputs.map { $0.split(separator: "\n").map { String($0).escapingControls }.joined(separator: "\n| ") }
+    /// The first line of each output names its job.
+    fileprivate var outputBlocks: [[Text.Line]] {
+        outputs.map { output in
+            let lines = output.split(separator: "\n").map { String($0).escapingControls }
+            return lines.prefix(1).map { Text.Line($0) } + lines.dropFirst().map { Text.Line(output: $0) }
+        }
     }
 
     private func pauseLine(_ clock: ReceiverClock) -> String? {

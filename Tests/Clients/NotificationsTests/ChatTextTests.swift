@@ -59,7 +59,7 @@ import Testing
         let hasLongFirstLine = sent.prefix { $0 != "\n" }.utf16.count > 1800
         #expect(
             hasLongFirstLine ? whole.headline.utf8.starts(with: lines[0].utf8.dropLast(3)) : lines[0] == whole.headline)
-        guard shown(sent) != "\(whole.headline)\n\(whole.details)" else { return }
+        guard shown(sent) != whole.withHeadline else { return }
         #expect(sent.utf16.count > 1950 && lines.contains("Shortened: see 'phi incidents'"))
         #expect(sent.firstMatch(of: /&(?!amp;|lt;|gt;)/.matchingSemantics(.unicodeScalar)) == nil)
     }

@@ -28,6 +28,6 @@ import Testing
             texts.append(Text(try #require(bench.accepted.first)))
         }
         #expect(texts[1].headline == texts[0].headline && texts[1].title == texts[0].title)
-        #expect(texts[1].details == line + "\n" + texts[0].details)
+        #expect(texts[1].lines == [Text.Line(line)] + texts[0].lines)
     }
 }

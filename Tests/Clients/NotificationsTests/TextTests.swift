@@ -11,7 +11,7 @@ import Testing
     }
 
     private func texts(_ bench: Bench) -> [String] {
-        bench.accepted.map { Text($0) }.map { "\($0.headline)\n\($0.details)" }
+        bench.accepted.map { Text($0).withHeadline }
     }
 
     @Test func `begins with the largest failure, and counts no recovery as one`() throws {
@@ -112,4 +112,9 @@ import Testing
         receiver.secret = Array("t0ken".utf8)
         #expect(Quotation.of(answer, hidingSecretsOf: receiver) == quoted)
     }
+}
+
+extension Text {
+    /// As a chat shows it, if it fits.
+    var withHeadline: String { [headline, lines.text, sender, link].compactMap(\.self).joined(separator: "\n") }
 }

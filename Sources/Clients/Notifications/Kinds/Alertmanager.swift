@@ -101,11 +101,12 @@ private struct PostedAlert: Encodable {
         if let scope = message.key?.sentScope { labels["phi_scope"] = scope }
         annotations = Self.annotations(for: incident.labels)
         let clock = ReceiverClock(delivery.receiver)
-        annotations["summary"] = clock.localized(incident).summary
+        let local = clock.localized(incident)
+        annotations["summary"] = local.summary
         annotations["incident"] = incident.id
         annotations["agent"] = delivery.origin.agent
         annotations["count"] = "\(incident.count)"
-        annotations["description"] = incident.details(.short, clock).joined(separator: "\n")
+        annotations["description"] = local.details(.short, clock).text
         generatorURL = delivery.isTest ? delivery.link : delivery.origin.link(to: incident)
         // Alertmanager refuses an end before the start, which a clock that was set back would give.
         let end = incident.ended ?? (incident.isSilenced ? time : nil)

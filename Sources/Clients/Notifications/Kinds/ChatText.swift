@@ -14,24 +14,22 @@ struct ChatText {
 
     init(_ delivery: Delivery) {
         let whole = Text(delivery)
-        let link = delivery.linkForPeople.map { Line(link: $0) }
-        var lines = whole.details.split(separator: "\n").dropLast(link == nil ? 0 : 1).map(Line.init)
-        let headline = Line(whole.headline[...])
-        let all = [headline] + lines + [link].compactMap(\.self)
+        let link = whole.link.map { Line(link: $0) }
+        let (headline, sender) = (Line(whole.headline), Line(whole.sender))
+        let all = [headline] + whole.lines.map { Line($0.text) } + [sender, link].compactMap(\.self)
         guard Self.length(of: all) > Self.maxLength else {
             text = Self.joined(all)
             return
         }
-        let sender = lines.popLast()?.cut(to: Self.maxSenderLength)
         let usableLink = link.flatMap { $0.length <= Self.maxLinkLength ? $0 : nil }
-        let end = [Line(Self.note[...]), sender, usableLink].compactMap(\.self)
+        let end = [Line(Self.note), sender.cut(to: Self.maxSenderLength), usableLink].compactMap(\.self)
         let first = headline.cut(to: Self.maxLength - Self.length(of: end) - 1)
         let room = Self.maxLength - Self.length(of: [first] + end)
-        text = Self.joined([first] + Self.mostImportant(of: lines, within: room) + end)
+        text = Self.joined([first] + Self.mostImportant(of: whole.lines, within: room) + end)
     }
 
     /// - Parameter room: For the lines, and for a line break with each.
-    private static func mostImportant(of lines: [Line], within room: Int) -> [Line] {
+    private static func mostImportant(of lines: [Text.Line], within room: Int) -> [Line] {
         // A line of Phi has the rank 0, and the last line of an output has the rank 1.
         var ranks = Array(repeating: 0, count: lines.count + 1)
         for index in lines.indices.reversed() where lines[index].isOutput { ranks[index] = ranks[index + 1] + 1 }
@@ -39,7 +37,7 @@ struct ChatText {
         var room = room
         for index in lines.indices.sorted(by: { (ranks[$0], $0) < (ranks[$1], $1) }) {
             guard room > Line.minLength else { break }
-            let line = lines[index].cut(to: room - 1)
+            let line = Line(lines[index].text).cut(to: room - 1)
             kept[index] = line
             room -= line.length + 1
         }
@@ -62,7 +60,7 @@ private struct Line {
 
     /// Mattermost takes any word that begins with `@` for a mention, and Discord finds `@everyone` and `@here` even within a word.
     /// These get the wide form of the sign. Names such as `celery@web-1` stay as they are, so that people can copy them.
-    init(_ text: Substring) {
+    init(_ text: String) {
         let scalars = Array(text.unicodeScalars)
         pieces = scalars.map(Self.escaped)
         for index in scalars.indices where scalars[index] == "@" {
@@ -84,8 +82,6 @@ private struct Line {
     }
 
     var length: Int { pieces.reduce(0) { $0 + $1.utf16.count } }
-    /// Whether it has the mark that `Text` puts before the words of a job.
-    var isOutput: Bool { pieces.starts(with: ["|", " "]) }
 
     /// With an ellipsis if it is longer.
     func cut(to limit: Int) -> Line {
