@@ -40,7 +40,7 @@ extension RecordedDelays {
 }
 
 extension TraceSummary {
-    init(file: String, _ description: FormatDescription) {
-        self.init(file: file, format: description.key, title: description.title, remarks: description.warnings)
+    init(_ description: FormatDescription) {
+        self.init(file: "", format: description.key, title: description.title, remarks: description.warnings)
     }
 }

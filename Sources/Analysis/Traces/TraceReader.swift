@@ -2,10 +2,12 @@ import PhiArrivals
 
 /// Reads the recorded arrivals of one file, in order of arrival.
 ///
-/// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), kinds of message
+/// A file passes through layers: bytes (`UnpackedFile`), text (`LineReader`), records (`KnownFormats`), kinds of message
 /// (`HeartbeatChoice`), columns (`TableColumns`), and arrivals (`OrderedRows`, `NodeCounter`). Lost heartbeats are absent. Duplicate and out-of-order ones
 /// are returned with their numbers. Copies of a heartbeat without a number are left out.
 package struct TraceReader: ~Copyable {
+    /// What messages call the file.
+    private let file: String
     private var rows: OrderedRows
     private var counters: [NodeCounter] = []
     private var paces: [NodePace] = []
@@ -28,9 +30,15 @@ package struct TraceReader: ~Copyable {
     package init(
         path: String, options: TraceOptions = TraceOptions(), presumesOrder: Bool = false, rowsInMemory: Int? = nil
     ) throws(TraceError) {
-        rows = try OrderedRows(
-            path: path, options: options, presumesOrder: presumesOrder,
-            capacity: rowsInMemory ?? RowSorter.standardCapacity)
+        let file = path == "-" ? "standard input" : path
+        let capacity = rowsInMemory ?? RowSorter.standardCapacity
+        do {
+            rows = try OrderedRows(path: path, options: options, presumesOrder: presumesOrder, capacity: capacity)
+        } catch var error {
+            error.file = file
+            throw error
+        }
+        self.file = file
     }
 
     /// Names of the nodes in order of their first arrivals, at least of those in the rows so far.
@@ -42,6 +50,7 @@ package struct TraceReader: ~Copyable {
     /// What was read. It is complete after the last row.
     package var summary: TraceSummary {
         var summary = rows.summary
+        summary.file = file
         (summary.repeated, summary.restarts) = (repeated + copies, restarts)
         if repeated >= 10, repeated * 2 > summary.rows, summary.columns?.sequence != nil {
             summary.doubts.append(
@@ -118,6 +127,7 @@ package struct TraceReader: ~Copyable {
     private mutating func read() -> RawRow? {
         guard !isAtEnd else { return nil }
         do { if let row = try rows.next() { return row } } catch { failure = error }
+        failure?.file = file
         isAtEnd = true
         return nil
     }

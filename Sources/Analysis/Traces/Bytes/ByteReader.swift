@@ -1,31 +1,20 @@
 import PhiArrivals
 
-/// The unpacked bytes of a trace, in pieces of any length.
+/// Gives the bytes of a binary file in pieces of any length.
 final class ByteReader {
     static let maxPiece = 1 << 20  // bytes
 
-    /// The name of the file in messages.
-    let file: String
-    private var source: UnpackedFile
+    private let file: UnpackedFile
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: maxPiece, alignment: 64)
     private var unread = 0..<0  // in `buffer`
 
-    /// - Parameter path: A file, a named pipe, or `-` for standard input.
-    init(path: String) throws(TraceError) {
-        let file = path == "-" ? "standard input" : path
-        do { source = try UnpackedFile(path: path) } catch { throw TraceError(file: file, reason: error.reason) }
-        self.file = file
-    }
+    /// - Parameter file: At its start.
+    init(_ file: UnpackedFile) { self.file = file }
     deinit { buffer.deallocate() }
-
-    /// The share of the file that was read so far, 0 ... 1; nil if its length is unknown, as for a pipe.
-    var share: Double? { source.share }
-    /// The time of the last change, in Unix seconds.
-    var modified: Int64 { source.modified }
 
     /// - Parameter count: At most `maxPiece`.
     /// - Returns: Fewer bytes only at the end of the file. They are valid until the next call.
-    func take(_ count: Int) throws(MalformedLine) -> UnsafeRawBufferPointer {
+    func take(_ count: Int) throws(TraceError) -> UnsafeRawBufferPointer {
         let count = min(max(0, count), Self.maxPiece)
         while unread.count < count, try fill() {}
         let piece = unread.prefix(count)
@@ -34,7 +23,7 @@ final class ByteReader {
     }
 
     /// - Returns: Whether the file had that many bytes.
-    func skip(_ count: Int) throws(MalformedLine) -> Bool {
+    func skip(_ count: Int) throws(TraceError) -> Bool {
         var left = count
         while left > 0 {
             let taken = try take(left).count
@@ -45,35 +34,18 @@ final class ByteReader {
     }
 
     /// The first 512 bytes, or fewer if the file or its first line ends. Damage is left for the next reading to report.
-    func magic() throws(TraceError) -> [UInt8] {
+    func magic() -> [UInt8] {
         func isEnough() -> Bool { unread.count >= 512 || (unread.count >= 8 && buffer[unread].contains(0x0A)) }
         while !isEnough(), (try? fill()) == true {}
-        let magic = Array(buffer[unread].prefix(512))
-        try rewind()
-        return magic
-    }
-
-    /// Reads without a copy, instead of `take`.
-    ///
-    /// - Returns: The number of bytes of `room` that were filled; 0 at the end.
-    func read(into room: UnsafeMutableRawBufferPointer) throws(Unreadable) -> Int { try source.unpack(into: room) }
-
-    /// - Parameter isLast: Whether no further rewind follows, so that the bytes of a pipe need not be kept.
-    func rewind(isLast: Bool = false) throws(TraceError) {
-        unread = 0..<0
-        do { try source.rewind(isLast: isLast) } catch { throw TraceError(file: file, reason: error.reason) }
+        return Array(buffer[unread].prefix(512))
     }
 
     /// - Returns: False at the end.
-    private func fill() throws(MalformedLine) -> Bool {
+    private func fill() throws(TraceError) -> Bool {
         buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[unread]))
         unread = 0..<unread.count
-        do {
-            let count = try source.unpack(into: UnsafeMutableRawBufferPointer(rebasing: buffer[unread.count...]))
-            unread = 0..<(unread.count + count)
-            return count > 0
-        } catch {
-            throw MalformedLine(error.reason)
-        }
+        let count = try file.unpack(into: UnsafeMutableRawBufferPointer(rebasing: buffer[unread.count...]))
+        unread = 0..<(unread.count + count)
+        return count > 0
     }
 }

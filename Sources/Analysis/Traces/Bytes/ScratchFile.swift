@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiPlatform
 
 /// Bytes that are appended and read again: in memory while they are few, and then in a temporary file without a name.
@@ -8,13 +9,13 @@ final class ScratchFile {
     private(set) var length = 0
     private var held: [UInt8] = []
     private var descriptor: CInt = -1
-    private let folder = environmentValue("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
+    private let folder = environmentValue("TMPDIR") ?? "/tmp"
 
     deinit { if descriptor >= 0 { close(descriptor) } }
 
-    func append(_ bytes: UnsafeRawBufferPointer) throws(Unreadable) {
+    func append(_ bytes: UnsafeRawBufferPointer) throws(TraceError) {
         guard length + bytes.count <= Self.maxLength else {
-            throw Unreadable(reason: "it needs a temporary file above the maximum of 64 GiB: split the trace")
+            throw TraceError("it needs a temporary file above the maximum of 64 GiB: split the trace")
         }
         if descriptor < 0, length + bytes.count > Self.maxInMemory { try moveToDisk() }
         if descriptor < 0 { held += bytes } else { try store(bytes) }
@@ -22,7 +23,7 @@ final class ScratchFile {
     }
 
     /// - Returns: The number of bytes of `buffer` that were filled: all, unless the end comes first.
-    func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(Unreadable) -> Int {
+    func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(TraceError) -> Int {
         let count = min(buffer.count, length - offset)
         guard descriptor >= 0, let start = buffer.baseAddress else {
             held.withUnsafeBytes {
@@ -39,17 +40,17 @@ final class ScratchFile {
         return count
     }
 
-    private func moveToDisk() throws(Unreadable) {
+    private func moveToDisk() throws(TraceError) {
         var path = Array((folder + "/phi-XXXXXX").utf8CString)
         descriptor = mkstemp(&path)
         guard descriptor >= 0 else { throw failure }
         unlink(path)
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-        try held.withUnsafeBytes { bytes in Result { () throws(Unreadable) in try store(bytes) } }.get()
+        try held.withUnsafeBytes { bytes in Result { () throws(TraceError) in try store(bytes) } }.get()
         held = []
     }
 
-    private func store(_ bytes: UnsafeRawBufferPointer) throws(Unreadable) {
+    private func store(_ bytes: UnsafeRawBufferPointer) throws(TraceError) {
         var done = 0
         while done < bytes.count, let start = bytes.baseAddress {
             let written = write(descriptor, start + done, bytes.count - done)
@@ -58,9 +59,9 @@ final class ScratchFile {
         }
     }
 
-    private var failure: Unreadable {
-        Unreadable(
-            reason: "cannot use a temporary file in \(folder): \(String(cString: strerror(errno))); "
+    private var failure: TraceError {
+        TraceError(
+            "cannot use a temporary file in \(folder): \(lastErrorText); "
                 + "set TMPDIR to a directory with more free space")
     }
 }

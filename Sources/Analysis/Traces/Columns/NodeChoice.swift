@@ -16,7 +16,7 @@ struct NodeChoice {
     private(set) var warnings: [String] = []
     private let sample: TableSample
 
-    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
+    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(TraceError) {
         self.sample = sample
         let named = [options.sequenceColumn, options.statusColumn].compactMap { $0.flatMap(sample.index(named:)) }
         let roles = sample.fields.roles.filter { $0.key != .node }.values

@@ -7,7 +7,7 @@ struct SequenceChoice {
     private(set) var guessedTitle: String?
     private(set) var warnings: [String] = []
 
-    init(_ sample: TableSample, time: TimeChoice, node: NodeChoice, options: TraceOptions) throws(MalformedLine) {
+    init(_ sample: TableSample, time: TimeChoice, node: NodeChoice, options: TraceOptions) throws(TraceError) {
         if let text = options.sequenceColumn {
             column = try sample.columns(text, of: "--sequence-column").first?.index
             return

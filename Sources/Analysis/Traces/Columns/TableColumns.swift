@@ -26,7 +26,7 @@ struct TableColumns {
     private static let onlyNode: StaticString = "node"
 
     /// - Parameter sample: With at least one row.
-    init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
+    init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(TraceError) {
         let times = try TimeChoice(sample, options: options)
         let node = try NodeChoice(sample, time: times, options: options, isLog: isLog)
         let numbers = try SequenceChoice(sample, time: times, node: node, options: options)
@@ -59,15 +59,14 @@ struct TableColumns {
 
     /// Passes the arrivals of the present row to the intake.
     @inline(__always)
-    mutating func read(_ records: borrowing some RecordSource, into intake: inout RowIntake) throws(TraceError) {
-        let fields = records.fields
+    mutating func read(_ fields: RecordFields, into intake: inout RowIntake) throws(TraceError) {
         guard !fields[time.column].isMissingValue else { return intake.drop(.noTime, fields) }
         var found = RecordedArrival(node: .empty, sequence: nil, sent: nil, arrival: 0)
         let failure: CheckFailure?
-        do throws(TimeColumn.Failure) {
+        do throws(TraceError) {
             found.arrival = try time.nanoseconds(in: fields)
             if let column = status?.column, !fields[column].isUTF8 {
-                throw .init(reason: "the status cannot be read, found \(quoted(fields[column], limit: 255))")
+                throw .odd("the status cannot be read, found \(quoted(fields[column], limit: 255))")
             }
             failure = status?.failure(in: fields) ?? marks.failure(in: fields)
             if failure == nil, let column = sent?.column, !fields[column].isMissingValue {
@@ -76,26 +75,26 @@ struct TableColumns {
             if failure == nil, let sequence, !fields[sequence].isMissingValue {
                 found.sequence = NumberStyle.wholeNumber(fields[sequence])
                 guard found.sequence != nil else {
-                    throw .init(reason: "the sequence number must be a whole number, found \(quoted(fields[sequence]))")
+                    throw .odd("the sequence number must be a whole number, found \(quoted(fields[sequence]))")
                 }
             }
         } catch {
-            return try drop(error, records, &intake)
+            throw fields.error(error.reason, isOfOneLine: error.isOfOneLine || fields.mayBeTorn)
         }
         intake.odd.noteReadable()
         found.node = name(in: fields)
-        if let failure { return try intake.drop(found, as: failure, of: records) }
+        if let failure { return try intake.drop(found, as: failure, of: fields) }
         switch nodes {
         case .cells:
             guard !found.node.isEmpty else { return intake.drop(.noNode, fields) }
-            try intake.add(found, of: records)
+            try intake.add(found, of: fields)
         case .headers(let columns):
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
                 if let failure = outcomes?.failure(ofTarget: column, in: fields) {
-                    try intake.drop(found, as: failure, of: records)
+                    try intake.drop(found, as: failure, of: fields)
                 } else {
-                    try intake.add(found, of: records)
+                    try intake.add(found, of: fields)
                 }
             }
         }
@@ -120,14 +119,6 @@ struct TableColumns {
             joined += part.of(fields[part.column])
         }
         return fields.copy(joined)
-    }
-
-    private mutating func drop(
-        _ failure: TimeColumn.Failure, _ records: borrowing some RecordSource, _ intake: inout RowIntake
-    ) throws(TraceError) {
-        let error = records.error(failure.reason)
-        if failure.isFatal, !records.mayBeTorn { throw error }
-        try intake.dropOddLine(error, of: records)
     }
 
     /// Adds the columns, and the doubts about them, after the last row.

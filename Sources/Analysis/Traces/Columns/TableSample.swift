@@ -177,12 +177,12 @@ final class TableSample {
     /// The columns that the value of an option names: one, or several with commas between them.
     ///
     /// - Returns: None for `none`.
-    func columns(_ text: String, of option: String, atMost limit: Int = 1) throws(MalformedLine) -> [Column] {
+    func columns(_ text: String, of option: String, atMost limit: Int = 1) throws(TraceError) -> [Column] {
         if let index = index(named: text) { return [column(index)] }
         guard text != "none" else { return [] }
         let parts = text.split(separator: ",").map { index(named: String($0)) }
         guard (1...limit).contains(parts.count), !parts.contains(nil) else {
-            throw MalformedLine("\(option) \(quoted(text)) names no column: the columns are \(titles)")
+            throw TraceError("\(option) \(quoted(text)) names no column: the columns are \(titles)")
         }
         return parts.compactMap { $0.map(column) }
     }

@@ -10,7 +10,7 @@ struct TargetColumns {
     private(set) var areCertain = true
 
     /// - Returns: Nil unless the option is `headers`, or lists columns as in `headers:web,db`.
-    init?(named text: String?, in sample: TableSample, apartFrom taken: Set<Int>) throws(MalformedLine) {
+    init?(named text: String?, in sample: TableSample, apartFrom taken: Set<Int>) throws(TraceError) {
         guard let text, text == "headers" || text.hasPrefix("headers:"), !sample.fields.names.contains(text) else {
             return nil
         }

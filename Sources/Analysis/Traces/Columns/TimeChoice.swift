@@ -53,7 +53,7 @@ struct TimeChoice {
         }
     }
 
-    init(_ sample: TableSample, options: TraceOptions) throws(MalformedLine) {
+    init(_ sample: TableSample, options: TraceOptions) throws(TraceError) {
         let all = Self.candidates(sample, options)
         let chosen: Candidate
         if let text = options.timeColumn {
@@ -66,7 +66,7 @@ struct TimeChoice {
         if let unit = options.unit, let named = chosen.name.unit, named != unit, options.timeColumn == nil,
             chosen.column.unit != nil
         {
-            throw MalformedLine(
+            throw TraceError(
                 "the header \(chosen.title) has the unit \(named), but --unit is \(unit): leave out --unit, "
                     + "or confirm it by naming the column with --time-column")
         }
@@ -136,14 +136,14 @@ struct TimeChoice {
         }.map { Candidate($1, in: sample) }
     }
 
-    private static func named(_ text: String, _ sample: TableSample, _ options: TraceOptions) throws(MalformedLine)
+    private static func named(_ text: String, _ sample: TableSample, _ options: TraceOptions) throws(TraceError)
         -> Candidate
     {
         let columns = try sample.columns(text, of: "--time-column", atMost: 2)
-        guard !columns.isEmpty else { throw MalformedLine("--time-column cannot be none: a trace needs times") }
+        guard !columns.isEmpty else { throw TraceError("--time-column cannot be none: a trace needs times") }
         let found = candidate(columns, sample, options)
         guard columns.count == 1 || found.column.dateColumn != nil else {
-            throw MalformedLine("--time-column \(quoted(text)) must name a column of dates and one of times of day")
+            throw TraceError("--time-column \(quoted(text)) must name a column of dates and one of times of day")
         }
         return found
     }
@@ -161,7 +161,7 @@ struct TimeChoice {
 
     private static func guess(
         among all: [Candidate], _ sample: TableSample, _ options: TraceOptions, _ warnings: inout [String]
-    ) throws(MalformedLine) -> Candidate {
+    ) throws(TraceError) -> Candidate {
         let isOnly = sample.guessable.count == 1
         let ranked = all.compactMap { found in found.rank(isOnly: isOnly).map { (found: found, rank: $0) } }
         // A column that stands still is the time only if no other can be.
@@ -172,7 +172,7 @@ struct TimeChoice {
         }
         let rivals = able.filter { $0.found.column.column != best.column.column }
         if rank <= 1, best.name.isAnonymous, let rival = rivals.first(where: { $0.rank == rank }) {
-            throw MalformedLine(
+            throw TraceError(
                 "the columns \(best.title) and \(rival.found.title) could both be the arrival times: name one with --time-column"
             )
         }
@@ -199,15 +199,15 @@ struct TimeChoice {
 
     private static func lastResort(
         _ all: [Candidate], _ sample: TableSample, _ options: TraceOptions
-    ) throws(MalformedLine) -> Candidate {
+    ) throws(TraceError) -> Candidate {
         let isOnly = sample.guessable.count == 1
         if let found = all.first(where: { ($0.name.time == .plain || isOnly) && !$0.isOrdered }) {
-            throw MalformedLine(
+            throw TraceError(
                 "the numbers in the column \(found.title) do not advance, so they may be durations: "
                     + "if they are arrival times, name the column with --time-column")
         }
         guard let cells = sample.guessable.first(where: { $0.name.time == .plain && !$0.name.isSending }) else {
-            throw MalformedLine(
+            throw TraceError(
                 "no column has times that advance: name the column of arrival times with --time-column; "
                     + "the columns are \(sample.titles)")
         }

@@ -11,12 +11,6 @@ struct TimeColumn {
         /// The columns of year, month, day, hour, and minute, beside that of the second.
         case parts([Int])
     }
-    /// Why a cell gives no time.
-    struct Failure: Error {
-        var reason: String
-        /// Whether it shows that the whole column is misread, and not just that this row is damaged.
-        var isFatal = false
-    }
 
     let column: Int
     private(set) var dateColumn: Int?
@@ -155,26 +149,26 @@ struct TimeColumn {
     }
 
     /// Give it the rows in the order of the file.
-    @inline(__always) mutating func nanoseconds(in fields: RecordFields) throws(Failure) -> Int64 {
+    @inline(__always) mutating func nanoseconds(in fields: RecordFields) throws(TraceError) -> Int64 {
         let time = try withoutFraction(in: fields)
         guard let fraction else { return time }
         let rest = DecimalNumber(fields[fraction.column]).flatMap(fraction.unit.nanoseconds) ?? 0
         return Int64(clamping: Int128(time) + Int128(rest))
     }
 
-    private mutating func withoutFraction(in fields: RecordFields) throws(Failure) -> Int64 {
+    private mutating func withoutFraction(in fields: RecordFields) throws(TraceError) -> Int64 {
         let (text, date) = (fields[column], dateColumn.map { fields[$0] } ?? .empty)
         switch form {
         case .number(let style, let unit):
             let hasSuffix = !suffix.isEmpty && text.suffix(suffix.count).elementsEqual(suffix)
             let digits = hasSuffix ? UnsafeRawBufferPointer(rebasing: text.dropLast(suffix.count)) : text
             guard let number = style.parse(digits, unit.nanoseconds) else {
-                throw Failure(
-                    reason: "the time in the column \(title) must be one number, in \(unit), found \(quoted(text))")
+                throw .odd(
+                    "the time in the column \(title) must be one number, in \(unit), found \(quoted(text))")
             }
             guard let number else {
-                throw Failure(
-                    reason: "the time \(quoted(text)) in \(unit) is longer than 292 years, the maximum: "
+                throw .odd(
+                    "the time \(quoted(text)) in \(unit) is longer than 292 years, the maximum: "
                         + "set another unit with --unit or with a header such as arrival_ns")
             }
             return number
@@ -192,7 +186,8 @@ struct TimeColumn {
         }
     }
 
-    private mutating func written(_ text: UnsafeRawBufferPointer, date: UnsafeRawBufferPointer) throws(Failure) -> Int64
+    private mutating func written(_ text: UnsafeRawBufferPointer, date: UnsafeRawBufferPointer) throws(TraceError)
+        -> Int64
     {
         do throws(InvalidTime) {
             return dateColumn == nil ? try reader.nanoseconds(text) : try reader.nanoseconds(date: date, time: text)
@@ -200,10 +195,11 @@ struct TimeColumn {
             let found = quoted(
                 ((date.isEmpty ? [] : [date]) + [text]).map { String(decoding: $0.prefix(99), as: UTF8.self) }.joined(
                     separator: " "))
+            // These errors show that the whole column is misread, and not just that this row is damaged.
             var isFatal = error == .ambiguousDate || error == .noSuchDay
             if case .skipped = error { isFatal = true }
-            throw Failure(
-                reason: "cannot read the time \(found) in the column \(title): \(error.reason)", isFatal: isFatal)
+            throw TraceError(
+                "cannot read the time \(found) in the column \(title): \(error.reason)", isOfOneLine: !isFatal)
         }
     }
 

@@ -22,14 +22,14 @@ struct AccessLog: LineFormat {
         self.times = times
     }
 
-    func read(_ line: Line, into fields: RecordFields) -> Record {
+    func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
         if fields.names.isEmpty {
             fields.begin(with: Self.columns, node: 1)
             fields.assign(.status, to: 2)
             fields.traits = [4, 6]
         }
-        guard let request = Request(line.bytes, times) else {
-            return line.bytes.isRemark ? .nothing : .dropped(line.ending == .endOfFile ? .incomplete : .unreadable)
+        guard let request = Request(line, times) else {
+            return line.isRemark ? .nothing : .dropped(fields.mayBeTorn ? .incomplete : .unreadable)
         }
         (fields[0], fields[1], fields[2], fields[3]) = (request.time, request.client, request.status, request.user)
         var url = LineScanner(request.url)

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// Frames of a CAN bus, from `candump -l`, `-L`, or `-t`. Each identifier is a node.
@@ -20,7 +21,7 @@ struct CANDump: LineFormat {
         FormatDescription(key: "candump", title: "output of candump", hasFields: true)
     }
 
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let times = TimeReader(options.notation)
         let lines = head.meanings { line in
             let stamp = LineStamp(line, times)
@@ -29,16 +30,16 @@ struct CANDump: LineFormat {
         let frames = lines.filter(\.isFrame)
         guard frames.count * 2 > lines.count else { return nil }
         guard frames.contains(where: \.isStamped) else {
-            throw MalformedLine("this output of candump has no times: record with 'candump -l' or 'candump -ta'")
+            throw TraceError("this output of candump has no times: record with 'candump -l' or 'candump -ta'")
         }
         try head.refuseGaps(times)
         self.times = times
     }
 
-    mutating func read(_ line: Line, into fields: RecordFields) -> Record {
+    mutating func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
         fields.begin(with: Self.columns, node: 1, unit: .seconds)
-        guard let stamp = LineStamp(line.bytes, times), let frame = Frame(stamp.rest) else {
-            return line.bytes.isRemark ? .nothing : .dropped(line.ending == .endOfFile ? .incomplete : .otherKind)
+        guard let stamp = LineStamp(line, times), let frame = Frame(stamp.rest) else {
+            return line.isRemark ? .nothing : .dropped(fields.mayBeTorn ? .incomplete : .otherKind)
         }
         guard frame.isData else { return .dropped(.otherKind) }
         if firstInterface.isEmpty { firstInterface = Array(frame.interface) }

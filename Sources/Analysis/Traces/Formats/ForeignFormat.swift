@@ -1,5 +1,7 @@
+import PhiArrivals
+
 /// Recognises files that Phi does not read, to name the command that exports their arrivals.
-struct ForeignFormat: BinaryFormat {
+enum ForeignFormat {
     private struct Kind {
         var name, command: String
         var magic: [UInt8]
@@ -49,26 +51,24 @@ struct ForeignFormat: BinaryFormat {
         Kind("a tar archive", "ustar", at: 257, with: "\0\0\0\0\0\0", "tar -xf FILE"),
     ]
 
-    var description: FormatDescription { FormatDescription(key: "foreign", title: "another format", hasFields: false) }
-
-    /// - Throws: For every file that it recognises.
-    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) throws(MalformedLine) {
-        let kind = Self.kinds.first { magic.dropFirst($0.offset).starts(with: $0.magic) && magic.has($0.mark) }
-        guard let kind else { return nil }
-        throw MalformedLine("the file is \(kind.name), which Phi does not read: convert it with \(kind.command)")
+    /// - Throws: If the first bytes are those of such a file.
+    static func refuse(magic: [UInt8]) throws(TraceError) {
+        guard !magic.dropFirst().starts(with: "PHIREC\n".utf8) else {
+            throw TraceError(
+                "this is a recording, which cannot be read from a pipe, from standard input, in gzip, or in a scenario: "
+                    + "unpack it and give its file or directory, or make it a trace with 'phi record --csv'")
+        }
+        let kind = magic.withUnsafeBytes { magic in
+            kinds.first { magic.dropFirst($0.offset).starts(with: $0.magic) && magic.has($0.mark) }
+        }
+        guard let kind else { return }
+        throw TraceError("the file is \(kind.name), which Phi does not read: convert it with \(kind.command)")
     }
 
-    func read(_ bytes: ByteReader, into fields: RecordFields) -> Record? { nil }
-}
-
-/// Recognises texts that Phi does not read, to name the way in which their programs write what it does read.
-struct ForeignText: LineFormat {
-    var description: FormatDescription { FormatDescription(key: "foreign", title: "another format", hasFields: false) }
-
-    /// - Throws: For every file that it recognises.
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
-        guard let reason = head.meanings(Self.reason).prefix(3).compactMap(\.self).first else { return nil }
-        throw MalformedLine("the file has \(reason)")
+    /// - Throws: If the lines are such a text, with the way in which its program writes what Phi does read.
+    static func refuse(_ head: TraceHead) throws(TraceError) {
+        guard let reason = head.meanings(reason).prefix(3).compactMap(\.self).first else { return }
+        throw TraceError("the file has \(reason)")
     }
 
     private static func reason(_ line: UnsafeRawBufferPointer) -> String? {
@@ -84,6 +84,4 @@ struct ForeignText: LineFormat {
         }
         return nil
     }
-
-    func read(_ line: Line, into fields: RecordFields) -> Record { .nothing }
 }

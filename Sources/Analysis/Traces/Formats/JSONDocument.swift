@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// JSON whose objects are not on lines of their own: an array of objects, or the indented objects of `jq` and
 /// `journalctl -o json-pretty`.
 struct JSONDocument: BinaryFormat {
@@ -11,7 +13,7 @@ struct JSONDocument: BinaryFormat {
         FormatDescription(key: "json", title: "JSON", hasFields: true, mayHaveKinds: true)
     }
 
-    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) {
+    init?(magic: UnsafeRawBufferPointer) {
         var text = LineScanner(magic)
         _ = text.skip("\u{FEFF}")
         while text.rest.first?.isOne(of: "#/`") == true, text.parse(until: "\n") != nil {}  // comments
@@ -21,14 +23,14 @@ struct JSONDocument: BinaryFormat {
         guard text.skip("{"), isArray || text.skip("\n") || text.skip("\r") else { return nil }
     }
 
-    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(MalformedLine) -> Record? {
+    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(TraceError) -> Record? {
         object.removeAll(keepingCapacity: true)
         var nesting = JSONNesting()
         while let byte = try bytes.take(1).first {
             guard !object.isEmpty || byte == UInt8(ascii: "{") else { continue }
             object.append(byte)
             guard object.count <= RecordFields.maxCopiedBytes / 2 else {
-                throw MalformedLine(
+                throw TraceError(
                     "a JSON object has more than the maximum of 512 KiB: \(JSONLines.advice(for: object))")
             }
             guard nesting.isClosed(by: byte) else { continue }
@@ -44,7 +46,7 @@ struct JSONDocument: BinaryFormat {
             LogMessage.judge(object: fields)
             return .fields
         }
-        guard count != 1 else { throw MalformedLine("the file has only one JSON object: \(advice)") }
+        guard count != 1 else { throw TraceError("the file has only one JSON object: \(advice)") }
         return object.isEmpty ? nil : .dropped(.incomplete)
     }
 }

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// One JSON object on each line, as from `journalctl -o json`, Docker, or a structured log.
 struct JSONLines: LineFormat {
     private var journal: JournalColumns?
@@ -18,7 +20,7 @@ struct JSONLines: LineFormat {
             + "jq -c '.data.result[] | .metric as $m | .values[] | {time: .[0], node: $m.instance, ($m.__name__ // \"value\"): .[1]}' FILE"
     }
 
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let fields = RecordFields()
         let lines = head.meanings { line in
             fields.clear()
@@ -33,7 +35,7 @@ struct JSONLines: LineFormat {
         if lines.count == 1
             ? lines[0].hasList : lines.first?.opens == true && !lines[0].isObject && count * 2 < lines.count
         {
-            throw MalformedLine(
+            throw TraceError(
                 "the file is JSON, but not JSON Lines: \(Self.advice(for: Array(head.lines.prefix(8).joined())))")
         }
         guard count > 0, count * 2 >= lines.count else { return nil }
@@ -59,12 +61,12 @@ struct JSONLines: LineFormat {
     /// `journalctl -o json-seq` puts a record separator before each object.
     static func stripped(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer { line.stripped(of: " \t\u{1E}") }
 
-    func read(_ line: Line, into fields: RecordFields) -> Record {
-        let text = Self.stripped(line.bytes)
+    func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
+        let text = Self.stripped(line)
         guard text.starts(with: "{") else { return text.stripped(of: "[],").isRemark ? .nothing : .dropped(.otherKind) }
         journal?.begin(fields)
         guard JSONObject.read(text, into: fields) else {
-            return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable)
+            return .dropped(fields.mayBeTorn ? .incomplete : .unreadable)
         }
         journal?.finish(fields)
         if fields.sentences.isEmpty, let column = messageKey?.withUnsafeBytes({ fields.column(named: $0) }) {

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// The time with which a line begins: a written time or seconds since 1970, or either or any other number in brackets.
@@ -54,7 +55,7 @@ struct LineStamp {
 extension TraceHead {
     /// - Throws: If lines begin with the time since the line before, as from `ts -i` and `candump -td`: the first one is about 0, and
     ///   many are less than the one before.
-    func refuseGaps(_ reader: TimeReader) throws(MalformedLine) {
+    func refuseGaps(_ reader: TimeReader) throws(TraceError) {
         var reader = reader
         let times = meanings { line -> Int64? in
             guard let stamp = LineStamp(line, reader, mayBeElapsed: true) else { return nil }
@@ -63,7 +64,7 @@ extension TraceHead {
         guard let first = times.first, (0..<1_000_000_000).contains(first), times.count >= 5,
             zip(times, times.dropFirst()).count(where: >) * 5 > times.count
         else { return }
-        throw MalformedLine(
+        throw TraceError(
             "the lines seem to begin with gaps, not with times: record them without 'ts -i', 'tcpdump -ttt', or 'candump -td'"
         )
     }

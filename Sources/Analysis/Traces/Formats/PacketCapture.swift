@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// A capture of tcpdump or Wireshark, as pcap or pcapng. Each sender is a node.
 ///
 /// Source: the IETF's drafts "PCAP Capture File Format" and "PCAP Now Generic (pcapng) Capture File Format".
@@ -8,11 +10,6 @@ struct PacketCapture: BinaryFormat {
         var ticksPerSecond: UInt128 = 1_000_000
         var offset: Int64 = 0  // s
     }
-    /// The file ends within a record.
-    private enum Stop: Error {
-        case torn
-        case invalid(MalformedLine)
-    }
 
     private let isNextGeneration: Bool
     private var isBigEndian = false
@@ -22,6 +19,7 @@ struct PacketCapture: BinaryFormat {
     private var (hasSender, isAtEnd) = (false, false)
 
     private static let columns = ["time", "source", "socket", "mac", "destination"]
+    private static let torn = TraceError("the file ends within a record")
     private static let section: UInt32 = 0x0A0D_0D0A
     private static let maxInterfaces = 65_536
     /// Larger records are taken for damage.
@@ -41,7 +39,7 @@ struct PacketCapture: BinaryFormat {
             + "tshark -r FILE -T fields -e frame.time_epoch -e _ws.col.Source"
     }
 
-    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) {
+    init?(magic: UnsafeRawBufferPointer) {
         let number = PacketBytes(magic, isBigEndian: true).number(UInt32.self, at: 0) ?? 0
         let order = PacketBytes(magic, isBigEndian: true).number(UInt32.self, at: 8) ?? 0
         // The first four bytes of pcapng could also be empty lines.
@@ -51,24 +49,24 @@ struct PacketCapture: BinaryFormat {
         isBigEndian = classic.contains(number)
     }
 
-    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(MalformedLine) -> Record? {
+    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(TraceError) -> Record? {
         fields.begin(with: Self.columns, node: 1, unit: .nanoseconds)
-        do throws(Stop) {
+        do throws(TraceError) {
             if !isAtEnd, let record = try isNextGeneration ? block(bytes, fields) : packet(bytes, fields) {
                 return record
             }
         } catch {
-            if case .invalid(let error) = error { throw error }
+            guard error == Self.torn else { throw error }
             isAtEnd = true
             return .dropped(.incomplete)
         }
-        if let unknownLink, !hasSender { throw MalformedLine(Self.advice(unknownLink)) }
+        if let unknownLink, !hasSender { throw TraceError(Self.advice(unknownLink)) }
         return nil
     }
 
     // MARK: pcap
 
-    private mutating func packet(_ bytes: ByteReader, _ fields: RecordFields) throws(Stop) -> Record? {
+    private mutating func packet(_ bytes: ByteReader, _ fields: RecordFields) throws(TraceError) -> Record? {
         if interfaces.isEmpty {
             let header = try take(24, bytes)
             let magic = header.word(at: 0)
@@ -85,7 +83,7 @@ struct PacketCapture: BinaryFormat {
 
     // MARK: pcapng
 
-    private mutating func block(_ bytes: ByteReader, _ fields: RecordFields) throws(Stop) -> Record? {
+    private mutating func block(_ bytes: ByteReader, _ fields: RecordFields) throws(TraceError) -> Record? {
         guard let header = try takeUnlessAtEnd(8, bytes) else { return nil }
         let type = header.word(at: 0)
         var (size, used) = (header.word(at: 4), 8)
@@ -146,7 +144,7 @@ struct PacketCapture: BinaryFormat {
     private mutating func record(
         of length: Int, in size: Int, at ticks: UInt128, on interface: Interface, _ bytes: ByteReader,
         _ fields: RecordFields
-    ) throws(Stop) -> Record {
+    ) throws(TraceError) -> Record {
         let data = try take(min(length, Self.maxHeaders), bytes)
         let time = Int128(ticks * 1_000_000_000 / interface.ticksPerSecond) + Int128(interface.offset) * 1_000_000_000
         var record = Record.dropped(.otherKind)
@@ -166,26 +164,23 @@ struct PacketCapture: BinaryFormat {
         return record
     }
 
-    private func takeUnlessAtEnd(_ count: Int, _ bytes: ByteReader) throws(Stop) -> PacketBytes? {
-        let found: UnsafeRawBufferPointer
-        do { found = try bytes.take(count) } catch { throw .invalid(error) }
+    private func takeUnlessAtEnd(_ count: Int, _ bytes: ByteReader) throws(TraceError) -> PacketBytes? {
+        let found = try bytes.take(count)
         if found.count == count { return PacketBytes(found, isBigEndian: isBigEndian) }
-        guard found.isEmpty else { throw .torn }
+        guard found.isEmpty else { throw Self.torn }
         return nil
     }
 
-    private func take(_ count: Int, _ bytes: ByteReader) throws(Stop) -> PacketBytes {
-        guard let found = try takeUnlessAtEnd(count, bytes) else { throw .torn }
+    private func take(_ count: Int, _ bytes: ByteReader) throws(TraceError) -> PacketBytes {
+        guard let found = try takeUnlessAtEnd(count, bytes) else { throw Self.torn }
         return found
     }
 
-    private func skip(_ count: Int, _ bytes: ByteReader) throws(Stop) {
-        let isWhole: Bool
-        do { isWhole = try bytes.skip(count) } catch { throw .invalid(error) }
-        guard isWhole else { throw .torn }
+    private func skip(_ count: Int, _ bytes: ByteReader) throws(TraceError) {
+        guard try bytes.skip(count) else { throw Self.torn }
     }
 
-    private static func damaged(_ what: String) -> Stop {
-        .invalid(MalformedLine("the capture is damaged: \(what); editcap or pcapfix can save the packets before"))
+    private static func damaged(_ what: String) -> TraceError {
+        TraceError("the capture is damaged: \(what); editcap or pcapfix can save the packets before")
     }
 }

@@ -29,7 +29,7 @@ struct PingFormat: LineFormat {
         return stamp.message.first?.isDecimalDigit == true && stamp.message.has(": icmp_seq=")
     }
 
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let times = TimeReader(options.notation)
         let lines = head.meanings { line in
             let message = LineStamp(line, times, mayBeElapsed: true)?.message ?? line
@@ -52,18 +52,18 @@ struct PingFormat: LineFormat {
         self.times = surveyed
     }
 
-    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record {
-        var stamp = LineStamp(line.bytes, times, mayBeElapsed: true)
+    mutating func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) throws(TraceError) -> Record {
+        var stamp = LineStamp(line, times, mayBeElapsed: true)
         // `ping -D | ts` has two times, and ping's own is the better one.
         if let own = stamp.flatMap({ LineStamp($0.message, times) }), own.isNumber, own.isInBrackets { stamp = own }
-        let message = stamp?.message ?? line.bytes
+        let message = stamp?.message ?? line
         if let pinged = Self.address(inHeader: message) {
             var words = LineScanner(message.part("PING ".count...))
             targets.beginRun(to: words.parse(upTo: " ("), at: pinged)
             return .nothing
         }
-        let parsed = Result { () throws(MalformedLine) in try PingReply(message) }
-        if line.ending == .endOfFile, stamp != nil || line.bytes.starts(with: "["),
+        let parsed = Result { () throws(TraceError) in try PingReply(message) }
+        if fields.mayBeTorn, stamp != nil || line.starts(with: "["),
             (try? parsed.get())?.roundTrip == nil
         {
             // The line may be torn before its round-trip time, or within its number.
@@ -82,12 +82,12 @@ struct PingFormat: LineFormat {
         guard let stamp = stamp ?? LineStamp(reply.rest, times) else {
             throw .odd(
                 "the line must begin with the time of the reply, as with 'ping -D' on Linux, 'ping --apple-time' on macOS, "
-                    + "or 'ping … | ts', found \(quoted(line.bytes))")
+                    + "or 'ping … | ts', found \(quoted(line))")
         }
         return .arrival(try arrival(of: reply, at: nanoseconds(of: stamp), fields))
     }
 
-    private mutating func nanoseconds(of stamp: LineStamp) throws(MalformedLine) -> Int64 {
+    private mutating func nanoseconds(of stamp: LineStamp) throws(TraceError) -> Int64 {
         do throws(InvalidTime) {
             guard stamp.isNumber else { return try times.nanoseconds(stamp.time) }
             // Scripts also write milliseconds or nanoseconds since 1970, which have 13 or 19 digits.
@@ -100,7 +100,7 @@ struct PingFormat: LineFormat {
         }
     }
 
-    private mutating func arrival(of reply: PingReply, at arrival: Int64, _ fields: RecordFields) throws(MalformedLine)
+    private mutating func arrival(of reply: PingReply, at arrival: Int64, _ fields: RecordFields) throws(TraceError)
         -> RecordedArrival
     {
         guard let node = targets.node(at: reply.address) else {

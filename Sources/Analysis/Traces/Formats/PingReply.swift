@@ -36,7 +36,7 @@ struct PingReply {
     }
 
     /// - Returns: Nil for all other lines, and for a reply with a bad checksum.
-    init?(_ line: UnsafeRawBufferPointer) throws(MalformedLine) {
+    init?(_ line: UnsafeRawBufferPointer) throws(TraceError) {
         var text = LineScanner(line)
         if let before = text.parse(until: " icmp_seq=") ?? text.parse(until: " icmp_req=")
             ?? text.parse(until: ": seq=")
@@ -67,7 +67,7 @@ struct PingReply {
     }
 
     /// The order of the words and the name of the unit depend on the language.
-    private mutating func readWindows(_ line: UnsafeRawBufferPointer) throws(MalformedLine) {
+    private mutating func readWindows(_ line: UnsafeRawBufferPointer) throws(TraceError) {
         let text = line.part(..<(line.firstIndex(of: " TTL=") ?? line.count))
         guard let sign = text.lastIndex(where: { $0.isOne(of: "=<") }) else { throw Self.malformed(line) }
         var (words, time) = (LineScanner(text.part(..<sign)), LineScanner(text.part((sign + 1)...)))
@@ -91,7 +91,7 @@ struct PingReply {
 
     /// Reads the number before `ms`, which may have a decimal comma.
     private mutating func readRoundTrip(_ text: UnsafeRawBufferPointer, of line: UnsafeRawBufferPointer)
-        throws(MalformedLine)
+        throws(TraceError)
     {
         var scanner = LineScanner(text)
         guard let before = scanner.parse(until: " ms"),
@@ -107,7 +107,7 @@ struct PingReply {
         rest = scanner.rest
     }
 
-    private static func malformed(_ line: UnsafeRawBufferPointer) -> MalformedLine {
+    private static func malformed(_ line: UnsafeRawBufferPointer) -> TraceError {
         .odd(
             "the line must be a reply such as '64 bytes from 10.0.0.1: icmp_seq=7 ttl=64 time=0.512 ms', found \(quoted(line))"
         )

@@ -20,10 +20,10 @@ struct ContainerLog: LineFormat {
         message = LogMessage(after: messages)
     }
 
-    func read(_ line: Line, into fields: RecordFields) -> Record {
-        if line.bytes.isRemark { return .nothing }
+    func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
+        if line.isRemark { return .nothing }
         message.begin(fields)
-        guard unwrap(line.bytes) else { return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable) }
+        guard unwrap(line) else { return .dropped(fields.mayBeTorn ? .incomplete : .unreadable) }
         fields[0] = wrapper[0]
         fields.line = wrapper[1]
         message.read(wrapper[1], isFailure: false, into: fields)

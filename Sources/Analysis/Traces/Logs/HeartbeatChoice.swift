@@ -23,7 +23,7 @@ struct HeartbeatChoice {
     private static let maxListed = 6
 
     /// - Throws: The candidates, each with its command.
-    init(_ log: LogSample, options: TraceOptions) throws(MalformedLine) {
+    init(_ log: LogSample, options: TraceOptions) throws(TraceError) {
         self.log = log
         ordinary = log.entries.indices.filter { !log.entries[$0].reportsFailure }
         kinds = log.isTable ? [] : MessageKinds(log).all
@@ -45,7 +45,7 @@ struct HeartbeatChoice {
         } else {
             chosen = wholeLog(ratherThan: clear, areNodesNamed: options.nodeColumn != nil) ?? clear
             guard chosen != nil || largest.count < 3 || options.namedColumn != nil else {
-                throw MalformedLine(question(command: options.command))
+                throw TraceError(question(command: options.command))
             }
         }
         if let chosen { choose(chosen, options: options) }

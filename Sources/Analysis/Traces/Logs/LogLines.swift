@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiCivilTime
 
 /// Lines with a time at or near their start, or that are all `key=value` pairs: logs, and the output of `mosquitto_sub` or `ts`.
@@ -21,7 +22,7 @@ struct LogLines: LineFormat {
         FormatDescription(key: "log", title: "log", hasFields: true, mayHaveKinds: !message.hasTopics)
     }
 
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let (times, fields) = (TimeReader(options.notation), RecordFields())
         self.times = times
         func looks(withPrefixes: Bool) -> [Look] {
@@ -77,16 +78,16 @@ struct LogLines: LineFormat {
         return rows.count { $0.words == usual } * 10 < rows.count * 9 || rows.count(where: \.isLikeLog) * 2 > rows.count
     }
 
-    func read(_ line: Line, into fields: RecordFields) -> Record {
-        if line.bytes.isRemark { return .nothing }
-        var text = Self.withoutColours(line.bytes, fields)
+    func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
+        if line.isRemark { return .nothing }
+        var text = Self.withoutColours(line, fields)
         fields.line = text
         text = KubernetesPrefix.spelledOut(text, fields)
         message.begin(fields)
         var level: LogLevel?
         if let timeWords {
             guard let start = Start(text, times, maxWords: timeWords, mayHavePrefix: hasPrefixes) else {
-                return .dropped(line.ending == .endOfFile ? .incomplete : .noTime)
+                return .dropped(fields.mayBeTorn ? .incomplete : .noTime)
             }
             (fields[0], text, level) = (start.stamp.time, start.stamp.message, start.level)
             if !start.source.isEmpty, let column = fields.column(named: ("source" as StaticString).bytes) {

@@ -61,9 +61,6 @@ struct SelectedRecords: RecordSource {
 
     var description: FormatDescription { source.description }
     var encoding: String? { source.encoding }
-    var number: Int { source.number }
-    var mayBeTorn: Bool { source.mayBeTorn }
-    func error(_ reason: String) -> TraceError { source.error(reason) }
 
     mutating func next() throws(TraceError) -> Record? {
         let record = try source.next()

@@ -3,7 +3,6 @@ import PhiArrivals
 /// Phi's own trace format: CSV with any number of nodes and whole nanoseconds.
 struct OwnFormat: LineFormat {
     static let header = "node,seq,sent_ns,arrival_ns"
-    static var mayHaveFields: Bool { false }
     private static let comma = UInt8(ascii: ",")
 
     var description: FormatDescription { FormatDescription(key: "csv", title: "Phi's CSV", hasFields: false) }
@@ -21,9 +20,9 @@ struct OwnFormat: LineFormat {
     }
 
     @inline(__always)
-    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record {
-        if let arrival = Self.plainRow(line.bytes) { return .arrival(arrival) }
-        return try Self.unusualRow(line.bytes, fields)
+    mutating func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) throws(TraceError) -> Record {
+        if let arrival = Self.plainRow(line) { return .arrival(arrival) }
+        return try Self.unusualRow(line, fields)
     }
 
     /// A row exactly as Phi writes it, unless its name is in quotes.
@@ -49,10 +48,9 @@ struct OwnFormat: LineFormat {
             node: UnsafeRawBufferPointer(rebasing: line[..<commas.0]), sequence: sequence, sent: sent, arrival: arrival)
     }
 
-    private static func unusualRow(_ line: UnsafeRawBufferPointer, _ fields: RecordFields) throws(MalformedLine)
+    private static func unusualRow(_ line: UnsafeRawBufferPointer, _ fields: RecordFields) throws(TraceError)
         -> Record
     {
-        fields.clear()
         guard !TableFormat.isComment(line), !isAnnounced(by: line) else { return .nothing }
         var splitter = CellSplitter(separator: .byte(comma))
         var row = splitter.split(line, into: fields)
@@ -67,7 +65,7 @@ struct OwnFormat: LineFormat {
         }
     }
 
-    private static func record(_ row: CellSplitter.Row, _ fields: RecordFields) throws(MalformedLine) -> Record {
+    private static func record(_ row: CellSplitter.Row, _ fields: RecordFields) throws(TraceError) -> Record {
         guard row.count >= 4, row.filled <= 4 else {
             throw .odd("the line must have the 4 fields \(header), found \(row.count)")
         }
@@ -76,7 +74,7 @@ struct OwnFormat: LineFormat {
             case let name = ColumnName(String(decoding: fields[3], as: UTF8.self)), name.isUnit
         {
             guard name.unit != .nanoseconds else { return .nothing }
-            throw MalformedLine(
+            throw TraceError(
                 "the unit \(quoted(fields[3])) contradicts the header arrival_ns: give the columns of times other names"
             )
         }
@@ -90,7 +88,7 @@ struct OwnFormat: LineFormat {
 
     private static func number(
         _ text: UnsafeRawBufferPointer, _ field: StaticString, mustBe right: StaticString
-    ) throws(MalformedLine) -> Int64 {
+    ) throws(TraceError) -> Int64 {
         if let number = NumberStyle.wholeNumber(text) { return number }
         let digits = text.first == UInt8(ascii: "-") ? text.dropFirst() : text[...]
         let range = !digits.isEmpty && digits.allSatisfy(\.isDecimalDigit) ? " from \(Int64.min) to \(Int64.max)" : ""

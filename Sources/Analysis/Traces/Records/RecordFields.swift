@@ -26,6 +26,12 @@ final class RecordFields {
     private(set) var statedNodes: Int?
     /// The text of the present record; empty if the file is no text.
     var line = UnsafeRawBufferPointer.empty
+    /// The number of the present line or record; the first is 1.
+    var number = 0
+    /// Whether the present record may lack its end, as when its writer is stopped.
+    var mayBeTorn = false
+    /// False in a binary file, whose errors name a record.
+    var hasLines = true
 
     private static let namesOfSentences: Set<Substring> = ["msg", "message", "event", "log", "prefix"]
     private static let namesOfLevels: Set<Substring> = ["level", "lvl", "levelname", "loglevel", "severity"]
@@ -81,6 +87,13 @@ final class RecordFields {
     func state(isFailure: Bool) {
         if result == nil { result = addColumn("result") }
         if let result { self[result] = (isFailure ? "failed" : "ok" as StaticString).bytes }
+    }
+
+    /// An error at the present record.
+    func error(_ reason: String, isOfOneLine: Bool = false) -> TraceError {
+        guard hasLines else { return TraceError("record \(number): \(reason)", isOfOneLine: isOfOneLine) }
+        let torn = mayBeTorn ? "the last line has no line end, so it may be incomplete: " : ""
+        return TraceError(torn + reason, line: number, isOfOneLine: isOfOneLine)
     }
 
     /// The present record for people: its line, or else its cells.

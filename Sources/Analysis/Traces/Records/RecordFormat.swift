@@ -1,45 +1,37 @@
 import PhiArrivals
 
+/// The format of a file, as its first bytes or lines show it.
+protocol TraceFormat {
+    var description: FormatDescription { get }
+
+    /// - Parameter file: At its start.
+    func records(of file: UnpackedFile) -> any RecordSource
+}
+
 /// A format of text that has one record on a line, with the state that its parser keeps between lines.
 ///
 /// It is a value: the reader keeps a copy from the start, with which it can read the file again.
-protocol LineFormat {
-    /// False saves the time to clear cells that are never filled.
-    static var mayHaveFields: Bool { get }
-
-    /// Whether this line alone shows the format. The head then ends with it, so a slow pipe gets an early answer.
-    static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool
-
+protocol LineFormat: TraceFormat {
     /// - Returns: Nil if the file has another format.
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine)
-
-    var description: FormatDescription { get }
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError)
 
     /// Reads one line. It is given all lines, from the first one.
-    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record
+    mutating func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) throws(TraceError) -> Record
 
     /// - Throws: If the file must not end here.
-    func finish() throws(MalformedLine)
+    func finish() throws(TraceError)
 }
 
 extension LineFormat {
-    static var mayHaveFields: Bool { true }
-    static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool { false }
-    func finish() throws(MalformedLine) {}
+    func finish() throws(TraceError) {}
 }
 
 /// A format that is no text.
-protocol BinaryFormat {
-    /// - Parameter magic: The first bytes of the file, unpacked: 512, unless it is shorter or a pipe has no more yet.
-    /// - Returns: Nil if the file has another format.
-    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) throws(MalformedLine)
-
-    var description: FormatDescription { get }
-
+protocol BinaryFormat: TraceFormat {
     /// Reads one record. The first call finds the bytes at the start of the file.
     ///
     /// - Returns: Nil at the end.
-    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(MalformedLine) -> Record?
+    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(TraceError) -> Record?
 }
 
 /// What a report says about a format.
@@ -77,19 +69,4 @@ struct RecordedArrival {
     var sequence: Int64?  // nil: the arrivals of the node are counted
     var sent: Int64?  // ns
     var arrival: Int64  // ns
-}
-
-/// Why a record is invalid: what it must be, and what was found.
-struct MalformedLine: Error {
-    var reason: String
-    /// Whether the following lines can be read in spite of it.
-    private(set) var isOfOneLine = false
-
-    init(_ reason: String) { self.reason = reason }
-
-    static func odd(_ reason: String) -> MalformedLine {
-        var error = MalformedLine(reason)
-        error.isOfOneLine = true
-        return error
-    }
 }

@@ -7,91 +7,76 @@ protocol RecordSource {
     var description: FormatDescription { get }
     /// Nil if the file is no text.
     var encoding: String? { get }
-    /// The number of the last line or record; the first is 1.
-    var number: Int { get }
-    /// Whether the last record may lack its end, as when its writer is stopped.
-    var mayBeTorn: Bool { get }
 
     /// - Returns: Nil at the end. Never `nothing`.
     mutating func next() throws(TraceError) -> Record?
-
-    /// An error at the last record.
-    func error(_ reason: String) -> TraceError
 }
 
 extension LineFormat {
-    func records(of bytes: ByteReader) -> any RecordSource { LineRecords(format: self, bytes: bytes) }
+    func records(of file: UnpackedFile) -> any RecordSource { LineRecords(format: self, file: file) }
 }
 
 extension BinaryFormat {
-    func records(of bytes: ByteReader) -> any RecordSource { BinaryRecords(format: self, bytes: bytes) }
+    func records(of file: UnpackedFile) -> any RecordSource { BinaryRecords(format: self, file: file) }
 }
 
 struct LineRecords<Format: LineFormat>: RecordSource {
     let fields = RecordFields()
-    private(set) var mayBeTorn = false
     private var format: Format
     private var lines: LineReader
 
-    init(format: Format, bytes: ByteReader) {
+    init(format: Format, file: UnpackedFile) {
         self.format = format
-        lines = LineReader(bytes)
+        lines = LineReader(file)
     }
 
     var description: FormatDescription { format.description }
     var encoding: String? { lines.encoding }
-    var number: Int { lines.number }
 
     @inline(__always) mutating func next() throws(TraceError) -> Record? {
         while let line = try lines.next() {
-            mayBeTorn = line.ending == .endOfFile
-            if Format.mayHaveFields { fields.clear() }
-            fields.line = line.bytes
-            do throws(MalformedLine) {
+            fields.clear()
+            fields.line = line
+            fields.number = lines.number
+            fields.mayBeTorn = lines.isUnfinished
+            do throws(TraceError) {
                 let record = try format.read(line, into: fields)
                 if case .nothing = record { continue }
                 return record
             } catch {
-                var located = self.error(error.reason)
-                located.isOfOneLine = error.isOfOneLine
-                throw located
+                throw fields.error(error.reason, isOfOneLine: error.isOfOneLine)
             }
         }
-        do { try format.finish() } catch { throw TraceError(file: lines.bytes.file, reason: error.reason) }
+        try format.finish()
         return nil
-    }
-
-    func error(_ reason: String) -> TraceError {
-        let torn = mayBeTorn ? "the last line has no line end, so it may be incomplete: " : ""
-        return TraceError(file: lines.bytes.file, line: lines.number, reason: torn + reason)
     }
 }
 
 struct BinaryRecords<Format: BinaryFormat>: RecordSource {
     let fields = RecordFields()
-    private(set) var number = 0
     private var format: Format
     private let bytes: ByteReader
 
-    init(format: Format, bytes: ByteReader) { (self.format, self.bytes) = (format, bytes) }
+    init(format: Format, file: UnpackedFile) {
+        self.format = format
+        bytes = ByteReader(file)
+        fields.hasLines = false
+    }
 
     var description: FormatDescription { format.description }
     var encoding: String? { nil }
-    var mayBeTorn: Bool { false }
 
     mutating func next() throws(TraceError) -> Record? {
         while true {
             fields.clear()
-            number += 1
-            do throws(MalformedLine) {
+            fields.number += 1
+            do throws(TraceError) {
                 let record = try format.read(bytes, into: fields)
                 if case .nothing? = record { continue }
                 return record
             } catch {
-                throw self.error(error.reason)
+                throw fields.error(error.reason)
             }
         }
     }
-
-    func error(_ reason: String) -> TraceError { TraceError(file: bytes.file, reason: "record \(number): \(reason)") }
 }

@@ -6,7 +6,6 @@ struct TableFormat: LineFormat {
     private let layout: TableLayout
     private let splitter: CellSplitter
     private let header: [[UInt8]]
-    private var number = 0  // of the last line
     private var overlong: (count: Int, first: Int) = (0, 0)
     private var hasTooManyColumns = false
     /// The lines so far of a row in which a cell has line ends, and the number of the first.
@@ -60,21 +59,21 @@ struct TableFormat: LineFormat {
         return description
     }
 
-    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record {
-        number += 1
+    mutating func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) throws(TraceError) -> Record {
+        let number = fields.number
         if number == 1 { name(fields) }
         guard number > layout.start else {
             return layout.rowsAboveStart.contains(number - 1) ? .dropped(.otherKind) : .nothing
         }
-        guard let row = try cells(of: line.bytes, into: fields), row.filled > 0 else { return .nothing }
+        guard let row = try cells(of: line, into: fields), row.filled > 0 else { return .nothing }
         let key = layout.key ?? 0
-        if fields[key].first?.isDecimalDigit != true || (key == 0 && Self.isComment(line.bytes)) {
-            if Self.isRule(line.bytes) || (Self.isComment(line.bytes) && (key == 0 || row.count != layout.width)) {
+        if fields[key].first?.isDecimalDigit != true || (key == 0 && Self.isComment(line)) {
+            if Self.isRule(line) || (Self.isComment(line) && (key == 0 || row.count != layout.width)) {
                 return .nothing
             }
             if try repeatsHeader(row, fields) { return .nothing }
         }
-        if line.ending == .endOfFile, row.count < layout.width, row.count > key + 1 { return .dropped(.incomplete) }
+        if fields.mayBeTorn, row.count < layout.width, row.count > key + 1 { return .dropped(.incomplete) }
         if row.filled > RecordFields.maxColumns {
             hasTooManyColumns = true
         } else if row.filled > layout.width, !header.isEmpty, layout.separator != .blanks {
@@ -83,7 +82,7 @@ struct TableFormat: LineFormat {
         return .fields
     }
 
-    func finish() throws(MalformedLine) { if !pending.bytes.isEmpty { throw unclosedQuote } }
+    func finish() throws(TraceError) { if !pending.bytes.isEmpty { throw unclosedQuote } }
 
     static func isComment(_ line: UnsafeRawBufferPointer) -> Bool { line.first == UInt8(ascii: "#") }
 
@@ -108,17 +107,18 @@ struct TableFormat: LineFormat {
     @inline(__always)
     private mutating func cells(
         of line: UnsafeRawBufferPointer, into fields: RecordFields
-    ) throws(MalformedLine) -> CellSplitter.Row? {
+    ) throws(TraceError) -> CellSplitter.Row? {
         if pending.bytes.isEmpty {
             let row = splitter.split(line, into: fields)
             guard row.isOpen, !Self.isComment(line) else { return row }
             pending.bytes += line
-            pending.first = number
+            pending.first = fields.number
             return nil
         }
         pending.bytes.append(UInt8(ascii: " "))
         pending.bytes += line
-        guard pending.bytes.count <= RecordFields.maxCopiedBytes / 2, number - pending.first < Self.maxLinesOfRow else {
+        guard pending.bytes.count <= RecordFields.maxCopiedBytes / 2, fields.number - pending.first < Self.maxLinesOfRow
+        else {
             throw unclosedQuote
         }
         guard line.contains(UInt8(ascii: "\"")) else { return nil }
@@ -129,19 +129,19 @@ struct TableFormat: LineFormat {
         return row
     }
 
-    private var unclosedQuote: MalformedLine {
-        MalformedLine("the quote that opens a cell in line \(pending.first) is not closed")
+    private var unclosedQuote: TraceError {
+        TraceError("the quote that opens a cell in line \(pending.first) is not closed")
     }
 
     /// - Throws: If it is the header of other columns.
-    private func repeatsHeader(_ row: CellSplitter.Row, _ fields: RecordFields) throws(MalformedLine) -> Bool {
+    private func repeatsHeader(_ row: CellSplitter.Row, _ fields: RecordFields) throws(TraceError) -> Bool {
         guard let key = layout.key, key < header.count, !header[key].isEmpty else { return false }
         let cells = 0..<min(row.filled, RecordFields.maxColumns)
         guard cells.contains(where: { fields[$0].elementsEqual(header[key]) }) else { return false }
         // The header has U+FFFD for bytes that are no text.
         let names = cells.map { String(decoding: fields[$0], as: UTF8.self).utf8 }
         guard names.count <= header.count, zip(header, names).allSatisfy({ $0.starts(with: $1) }) else {
-            throw MalformedLine("a second header has other columns than the first: split the file at this line")
+            throw TraceError("a second header has other columns than the first: split the file at this line")
         }
         return true
     }

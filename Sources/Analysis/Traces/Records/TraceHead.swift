@@ -13,6 +13,11 @@ struct TraceHead {
     /// The number of lines before these.
     var offset = 0
 
+    /// What `meaning` makes of each line that is neither blank nor a comment. It must not keep the bytes.
+    func meanings<Meaning>(_ meaning: (UnsafeRawBufferPointer) -> Meaning) -> [Meaning] {
+        lines.compactMap { line in line.withUnsafeBytes { $0.isRemark ? nil : .some(meaning($0)) } }
+    }
+
     /// Whether fewer than a tenth of the lines show a time.
     var mayBePreamble: Bool { lines.count(where: Self.showsTime) * 10 < lines.count && lines.count > 20 }
 
@@ -27,8 +32,8 @@ struct TraceHead {
         while timed.count < Self.maxLines, all.count < Self.maxPreamble, size < 2 * Self.maxBytes,
             let line = try reader.next()
         {
-            all.append(Array(line.bytes))
-            size += line.bytes.count
+            all.append(Array(line))
+            size += line.count
             if Self.showsTime(all[all.count - 1]) { timed.append(all.count - 1) }
         }
         let run = min(Self.maxLines / 10, timed.count / 2)

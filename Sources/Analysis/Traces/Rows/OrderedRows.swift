@@ -7,7 +7,7 @@ import PhiArrivals
 struct OrderedRows {
     /// Complete after the last row.
     private(set) var summary: TraceSummary
-    private let bytes: ByteReader
+    private let file: UnpackedFile
     private(set) var plan: ReadingPlan
     private var intake: RowIntake
     private var targets: [[UInt8]] = []
@@ -21,29 +21,24 @@ struct OrderedRows {
     private static let maxStreamedNodes = 50_000
 
     init(path: String, options: TraceOptions, presumesOrder: Bool, capacity: Int) throws(TraceError) {
-        bytes = try ByteReader(path: path)
+        file = try UnpackedFile(path: path)
         var options = options
-        options.modified = bytes.modified
-        let format = try RecognizedFormat(of: bytes, options: options)
-        summary = TraceSummary(file: bytes.file, format.description)
+        options.modified = file.modified
+        let format = try KnownFormats.format(of: file, options: options)
+        summary = TraceSummary(format.description)
         intake = RowIntake(capacity: capacity)
-        stream = LineRecords(format: OwnFormat(), bytes: bytes)
-        plan = try ReadingPlan(format, of: bytes, options: options)
-        try bytes.rewind(isLast: true)
-        if case .own = format {
-            // What comes from a pipe or from standard input cannot be read again.
-            isStreamed = presumesOrder && bytes.share != nil && path != "-"
-            guard !isStreamed else { return }
-            var records = stream
-            try store(&records)
-        } else {
-            var records = plan.records(of: bytes)
-            try store(&records)
-        }
+        stream = LineRecords(format: OwnFormat(), file: file)
+        plan = try ReadingPlan(format, of: file, options: options)
+        try file.rewind(isLast: true)
+        // What comes from a pipe or from standard input cannot be read again.
+        isStreamed = format is OwnFormat && presumesOrder && file.share != nil && path != "-"
+        guard !isStreamed else { return }
+        var records = plan.records(of: file)
+        try store(&records)
     }
 
     var nodes: [String] { isStreamed ? intake.names.names : sortedNames }
-    var share: Double? { isStreamed ? bytes.share : intake.sorter.share }
+    var share: Double? { isStreamed ? file.share : intake.sorter.share }
     var end: Int64? { intake.end }
 
     func addingUnanswered(to heard: [NodePace]) -> [NodePace] {
@@ -66,10 +61,10 @@ struct OrderedRows {
             return nil
         }
         guard case .arrival(let found) = record else { throw secondReading("the row has totals") }
-        let node = try intake.node(of: found, stream)
+        let node = try intake.node(of: found, stream.fields)
         if intake.mayBeTotals(found, node: node) { throw secondReading("the row may have totals") }
         guard node < Self.maxStreamedNodes else { throw secondReading("the file has many nodes") }
-        let row = try intake.row(found, node: node, of: stream)
+        let row = try intake.row(found, node: node, of: stream.fields)
         guard row.arrival >= lastArrival else { throw secondReading("the rows are not in order of time") }
         lastArrival = row.arrival
         return row
@@ -77,7 +72,7 @@ struct OrderedRows {
 
     /// Asks the caller to start again, and to read the file whole.
     private func secondReading(_ reason: String) -> TraceError {
-        var error = stream.error(reason)
+        var error = stream.fields.error(reason)
         error.needsSorting = true
         return error
     }
@@ -85,9 +80,7 @@ struct OrderedRows {
     /// It leaves out the failed checks of a node that has not been heard yet.
     private mutating func nextSorted() throws(TraceError) -> RawRow? {
         while true {
-            let next: RawRow?
-            do { next = try intake.sorter.next() } catch { throw TraceError(file: bytes.file, reason: error.reason) }
-            guard var row = next else { return nil }
+            guard var row = try intake.sorter.next() else { return nil }
             if row.isFailedCheck {
                 var name = intake.leftOut.names.names[row.node]
                 let heard = name.withUTF8 { intake.names.index(ofKnown: UnsafeRawBufferPointer($0)) }
@@ -103,6 +96,7 @@ struct OrderedRows {
     }
 
     @specialized(where Records == LineRecords<TableFormat>)
+    @specialized(where Records == LineRecords<OwnFormat>)
     private mutating func store<Records: RecordSource>(_ records: inout Records)
         throws(TraceError)
     {
@@ -111,25 +105,25 @@ struct OrderedRows {
                 guard let record = try records.next() else { break }
                 switch record {
                 case .nothing: break
-                case .fields: try plan.columns?.read(records, into: &intake)
+                case .fields: try plan.columns?.read(records.fields, into: &intake)
                 case .unselected: plan.columns?.skip(records.fields, into: &intake)
                 case .arrival(let found):
-                    try intake.add(found, of: records)
+                    try intake.add(found, of: records.fields)
                     intake.odd.noteReadable()
                 case .dropped(let reason): intake.drop(reason, records.fields)
                 }
             } catch {
                 guard error.isOfOneLine else { throw error }
-                try intake.dropOddLine(error, of: records)
+                try intake.dropOddLine(error, of: records.fields)
             }
         }
         try conclude(records)
-        do { try intake.sorter.finish() } catch { throw TraceError(file: bytes.file, reason: error.reason) }
+        try intake.sorter.finish()
         renumbered = Array(repeating: -1, count: intake.names.names.count)
     }
 
     private mutating func conclude(_ records: some RecordSource) throws(TraceError) {
-        summary = TraceSummary(file: bytes.file, records.description)
+        summary = TraceSummary(records.description)
         if let warning = intake.dropTotals() { summary.remarks.append(warning) }
         (summary.encoding, summary.dropped) = (records.encoding, intake.leftOut.counts)
         summary.example = intake.example
@@ -138,12 +132,8 @@ struct OrderedRows {
         (summary.rows, summary.wasSorted) = (intake.plausibility.rows, intake.sorter.falls > 0)
         if let warning = try intake.odd.warning() { summary.remarks.append(warning) }
         plan.finish(&summary)
-        do {
-            try intake.plausibility.check(
-                &summary, isUnitAssumed: plan.columns?.isUnitAssumed == true,
-                isOwnFormat: records is LineRecords<OwnFormat>)
-        } catch {
-            throw TraceError(file: bytes.file, reason: error.reason)
-        }
+        let isUnitAssumed = plan.columns?.isUnitAssumed == true
+        try intake.plausibility.check(
+            &summary, isUnitAssumed: isUnitAssumed, isOwnFormat: records is LineRecords<OwnFormat>)
     }
 }

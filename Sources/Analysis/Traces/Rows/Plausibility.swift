@@ -55,18 +55,18 @@ struct Plausibility {
     /// Adds warnings to the summary.
     ///
     /// - Parameter isOwnFormat: Such a file says what it means. Only one without arrivals is refused.
-    func check(_ summary: inout TraceSummary, isUnitAssumed: Bool, isOwnFormat: Bool) throws(MalformedLine) {
+    func check(_ summary: inout TraceSummary, isUnitAssumed: Bool, isOwnFormat: Bool) throws(TraceError) {
         guard rows > 0 else {
             let advice = summary.columns?.status.map {
                 " (by the column \(quoted($0)); --status-column none keeps them)"
             }
             let cause = summary.droppedRows.map { ", and dropped: \($0)" + (advice ?? "") } ?? ""
-            throw MalformedLine("the file has no heartbeats: read as \(summary.title)\(cause)")
+            throw TraceError("the file has no heartbeats: read as \(summary.title)\(cause)")
         }
         let gaps = rows - last.count
         let steps = forwards.count + backwards.count
         guard gaps < 3 || steps * 100 > gaps || isOwnFormat else {
-            throw MalformedLine(
+            throw TraceError(
                 "the interval is 0, because \(gaps - steps) of \(rows) heartbeats have the same time as the one before of their node: "
                     + "the times may be rounded to too few digits, or the columns wrong (--time-column, --node-column)")
         }

@@ -6,7 +6,7 @@ import PhiPlainText
 struct ReadingPlan {
     /// Nil if the format has no columns, or the file no rows.
     var columns: TableColumns?
-    private let format: RecognizedFormat
+    private let format: any TraceFormat
     private var selection: LineSelection?
     /// What the choice of lines adds to the summary.
     private var messages: TraceSummary.Messages?
@@ -16,54 +16,50 @@ struct ReadingPlan {
     private(set) var areNodesNamed = true
     private let command: String
 
-    init(_ format: RecognizedFormat, of bytes: ByteReader, options: TraceOptions) throws(TraceError) {
+    init(_ format: any TraceFormat, of file: UnpackedFile, options: TraceOptions) throws(TraceError) {
         self.format = format
         command = options.command
         let description = format.description
-        func refusal(_ reason: String) -> TraceError { TraceError(file: bytes.file, reason: reason) }
         if let text = options.pattern {
-            do { selection = .pattern(try TracePattern(text)) } catch { throw refusal("invalid --pattern: \(error)") }
+            do { selection = .pattern(try TracePattern(text)) } catch {
+                throw TraceError("invalid --pattern: \(error)")
+            }
         }
         guard description.hasFields else {
             guard let option = options.columnOption, options.namedColumn != nil || !options.successValues.isEmpty else {
                 return
             }
-            throw refusal("\(description.title) has no columns to choose: leave out \(option)")
+            throw TraceError("\(description.title) has no columns to choose: leave out \(option)")
         }
         // With these options, the user says which lines are heartbeats.
         if description.mayHaveKinds, selection == nil, options.successValues.isEmpty {
-            try chooseLines(of: bytes, options)
+            try chooseLines(of: file, options)
         }
-        try bytes.rewind()
-        var records = records(of: bytes)
+        try file.rewind()
+        var records = records(of: file)
         let sample = try TableSample(&records)
         guard sample.count > 0 else {
             guard let pattern = options.pattern else { return }
-            if !pattern.allSatisfy(\.isASCII), let line = try Self.lineThatIsNotUTF8(in: bytes) {
-                throw TraceError(
-                    file: bytes.file, line: line,
-                    reason:
-                        "no line matches --pattern \(quoted(pattern)), and this one is not UTF-8: \(TextEncoding.remedy)"
-                )
+            if !pattern.allSatisfy(\.isASCII), let line = try Self.lineThatIsNotUTF8(in: file) {
+                let reason = "no line matches --pattern \(quoted(pattern)), and this one is not UTF-8"
+                throw TraceError("\(reason): \(TextEncoding.remedy)", line: line)
             }
-            throw refusal(
+            throw TraceError(
                 "no line with a time matches --pattern \(quoted(pattern)): the file was read as \(description.title)")
         }
         let isLog = description.mayHaveKinds && !(sample.fields.words.isEmpty && sample.fields.sentences.isEmpty)
-        do { columns = try TableColumns(sample, options: options, isLog: isLog) } catch { throw refusal(error.reason) }
+        columns = try TableColumns(sample, options: options, isLog: isLog)
         // The name of a column may be that of a node, or have a unit such as `µs`.
         let garbled = columns?.arrivalColumns.map { sample.fields.names[$0] }.first(where: \.isGarbled)
-        if let garbled, let line = try Self.lineThatIsNotUTF8(in: bytes, with: garbled) {
-            throw TraceError(
-                file: bytes.file, line: line,
-                reason: "the name of the column cannot be read, found \(quoted(garbled, limit: 255))")
+        if let garbled, let line = try Self.lineThatIsNotUTF8(in: file, with: garbled) {
+            throw TraceError("the name of the column cannot be read, found \(quoted(garbled, limit: 255))", line: line)
         }
         areNodesNamed = options.nodeColumn != nil || options.pattern != nil && sample.fields.statedNodes != nil
     }
 
-    /// - Parameter bytes: At the start of the file.
-    func records(of bytes: ByteReader) -> any RecordSource {
-        let all = format.records(of: bytes)
+    /// - Parameter file: At its start.
+    func records(of file: UnpackedFile) -> any RecordSource {
+        let all = format.records(of: file)
         return selection.map { SelectedRecords(all, $0) } ?? all
     }
 
@@ -85,30 +81,26 @@ struct ReadingPlan {
     ///
     /// - Parameter text: If one of those lines has this text, that line is the result.
     /// - Returns: The number of the first such line; nil if the file is all text.
-    private static func lineThatIsNotUTF8(in bytes: ByteReader, with text: String = "") throws(TraceError) -> Int? {
-        try bytes.rewind()
-        var lines = LineReader(bytes)
+    private static func lineThatIsNotUTF8(in file: UnpackedFile, with text: String = "") throws(TraceError) -> Int? {
+        try file.rewind()
+        var lines = LineReader(file)
         var first: Int?
         while let line = try lines.next() {
-            guard !line.bytes.isUTF8 else { continue }
-            if text.isEmpty || String(decoding: line.bytes, as: UTF8.self).contains(text) { return lines.number }
+            guard !line.isUTF8 else { continue }
+            if text.isEmpty || String(decoding: line, as: UTF8.self).contains(text) { return lines.number }
             first = first ?? lines.number
         }
         return first
     }
 
-    private mutating func chooseLines(of bytes: ByteReader, _ options: TraceOptions) throws(TraceError) {
-        try bytes.rewind()
-        var records = format.records(of: bytes)
+    private mutating func chooseLines(of file: UnpackedFile, _ options: TraceOptions) throws(TraceError) {
+        try file.rewind()
+        var records = format.records(of: file)
         guard let log = try LogSample(&records, options: options) else { return }
-        do {
-            let choice = try HeartbeatChoice(log, options: options)
-            selection = choice.selection
-            messages = choice.report
-            warnings = choice.warnings
-            otherKind = choice.otherKind
-        } catch {
-            throw TraceError(file: bytes.file, reason: error.reason)
-        }
+        let choice = try HeartbeatChoice(log, options: options)
+        selection = choice.selection
+        messages = choice.report
+        warnings = choice.warnings
+        otherKind = choice.otherKind
     }
 }

@@ -20,34 +20,33 @@ struct RowIntake {
 
     mutating func drop(_ reason: DropReason, _ fields: RecordFields) { leftOut.add(reason, fields) }
 
-    mutating func dropOddLine(_ error: TraceError, of records: borrowing some RecordSource) throws(TraceError) {
+    mutating func dropOddLine(_ error: TraceError, of fields: RecordFields) throws(TraceError) {
         try odd.note(error)
-        drop(records.mayBeTorn ? .incomplete : .unreadable, records.fields)
+        drop(fields.mayBeTorn ? .incomplete : .unreadable, fields)
     }
 
     /// Counts a failed check. Unless it is a lost ping, it is sorted with the heartbeats, to mark the silence in which it lies.
-    mutating func drop(_ check: RecordedArrival, as failure: CheckFailure, of records: borrowing some RecordSource)
+    mutating func drop(_ check: RecordedArrival, as failure: CheckFailure, of fields: RecordFields)
         throws(TraceError)
     {
-        drop(.failedCheck, records.fields)
+        drop(.failedCheck, fields)
         end = max(check.arrival, end ?? .min)
         guard let node = leftOut.noteFailedCheck(of: check.node, at: check.arrival) else {
-            if !check.node.isUTF8, !records.mayBeTorn { throw refusal(of: check, records) }
+            if !check.node.isUTF8, !fields.mayBeTorn { throw refusal(of: check, fields) }
             return
         }
         guard failure == .down else { return }
-        let row = RawRow(check, node: node, isFailedCheck: true)
-        do { try sorter.add(row) } catch { throw records.error(error.reason) }
+        try sorter.add(RawRow(check, node: node, isFailedCheck: true))
     }
 
     /// Keeps the arrival for sorting.
     @inline(__always)
-    mutating func add(_ found: RecordedArrival, of records: borrowing some RecordSource) throws(TraceError) {
-        let node = try node(of: found, records)
-        if mayBeTotals(found, node: node) { return held.append((RawRow(found, node: node), records.number)) }
-        if !held.isEmpty { try release(records) }
-        let row = try row(found, node: node, of: records)
-        do { try sorter.add(row) } catch { throw records.error(error.reason) }
+    mutating func add(_ found: RecordedArrival, of fields: RecordFields) throws(TraceError) {
+        let node = try node(of: found, fields)
+        if mayBeTotals(found, node: node) { return held.append((RawRow(found, node: node), fields.number)) }
+        if !held.isEmpty { try release() }
+        let row = try row(found, node: node, of: fields)
+        try sorter.add(row)
     }
 
     /// Call it after the last row.
@@ -65,44 +64,44 @@ struct RowIntake {
             && (TotalsRow.isLabel(found.node) || plausibility.isSum(found.arrival))
     }
 
-    private mutating func release(_ records: borrowing some RecordSource) throws(TraceError) {
+    private mutating func release() throws(TraceError) {
         for (row, line) in held {
             plausibility.note(row.arrival, of: row.node, in: line)
-            do { try sorter.add(row) } catch { throw records.error(error.reason) }
+            try sorter.add(row)
         }
         held = []
     }
 
     @inline(__always)
-    mutating func node(of found: RecordedArrival, _ records: borrowing some RecordSource) throws(TraceError) -> Int {
-        guard let node = names.index(of: found.node), node < Self.maxNodes else { throw refusal(of: found, records) }
+    mutating func node(of found: RecordedArrival, _ fields: RecordFields) throws(TraceError) -> Int {
+        guard let node = names.index(of: found.node), node < Self.maxNodes else { throw refusal(of: found, fields) }
         return node
     }
 
     @inline(__always) mutating func row(
-        _ found: RecordedArrival, node: Int, of records: borrowing some RecordSource
+        _ found: RecordedArrival, node: Int, of fields: RecordFields
     ) throws(TraceError) -> RawRow {
         // A time that lost its last digits would be sorted to the front.
-        if records.mayBeTorn, plausibility.isFractionOfLast(found.arrival) {
-            throw records.error("its time is a fraction of the time before it: remove the line, or end it")
+        if fields.mayBeTorn, plausibility.isFractionOfLast(found.arrival) {
+            throw fields.error("its time is a fraction of the time before it: remove the line, or end it")
         }
-        if plausibility.rows == 0 { example = records.fields.shownRow }
-        plausibility.note(found.arrival, of: node, in: records.number)
+        if plausibility.rows == 0 { example = fields.shownRow }
+        plausibility.note(found.arrival, of: node, in: fields.number)
         return RawRow(found, node: node)
     }
 
-    private func refusal(of found: RecordedArrival, _ records: borrowing some RecordSource) -> TraceError {
+    private func refusal(of found: RecordedArrival, _ fields: RecordFields) -> TraceError {
         guard found.node.isUTF8 else {
             // Such lines are all the lines of a node, however few they are. So they are not skipped like damaged ones.
-            var error = records.error("the name of the node cannot be read, found \(quoted(found.node, limit: 255))")
-            error.isOfOneLine = records.mayBeTorn
-            return error
+            let reason = "the name of the node cannot be read, found \(quoted(found.node, limit: 255))"
+            return fields.error(reason, isOfOneLine: fields.mayBeTorn)
         }
-        var error = records.error(
-            names.names.count > Self.maxNodes
-                ? "the trace has more than the maximum of \(Self.maxNodes) nodes: name the right column with --node-column"
-                : "node must be 1 to 255 bytes of UTF-8 without control characters, found \(quoted(found.node))")
-        error.isOfOneLine = names.names.count <= Self.maxNodes
-        return error
+        guard names.names.count <= Self.maxNodes else {
+            return fields.error(
+                "the trace has more than the maximum of \(Self.maxNodes) nodes: name the right column with --node-column"
+            )
+        }
+        let reason = "node must be 1 to 255 bytes of UTF-8 without control characters, found \(quoted(found.node))"
+        return fields.error(reason, isOfOneLine: true)
     }
 }

@@ -1,3 +1,4 @@
+import PhiArrivals
 import PhiBasics
 
 /// Sorts rows by arrival. Beyond its capacity it writes sorted runs to a temporary file, and merges them.
@@ -34,7 +35,7 @@ struct RowSorter {
     /// The share of the rows that `next` gave, 0 ... 1.
     var share: Double { Double(given) / Double(max(1, count)) }
 
-    @inline(__always) mutating func add(_ row: RawRow) throws(Unreadable) {
+    @inline(__always) mutating func add(_ row: RawRow) throws(TraceError) {
         if let last {
             if row.arrival < last { falls += 1 } else if row.arrival > last { rises += 1 }
         }
@@ -45,7 +46,7 @@ struct RowSorter {
     }
 
     /// Call it after the last `add`.
-    mutating func finish() throws(Unreadable) {
+    mutating func finish() throws(TraceError) {
         guard !runs.isEmpty else { return sort() }
         try writeRun()
         rows = []
@@ -54,7 +55,7 @@ struct RowSorter {
     }
 
     /// - Returns: Nil at the end.
-    @inline(__always) mutating func next() throws(Unreadable) -> RawRow? {
+    @inline(__always) mutating func next() throws(TraceError) -> RawRow? {
         guard given < count else { return nil }
         given += 1
         return runs.isEmpty ? rows[given - 1] : try merged()
@@ -68,21 +69,21 @@ struct RowSorter {
         rows.sort { $0.arrival < $1.arrival }
     }
 
-    private mutating func writeRun() throws(Unreadable) {
+    private mutating func writeRun() throws(TraceError) {
         sort()
         let (disk, start) = (disk, disk.length)
-        try rows.withUnsafeBufferPointer { rows throws(Unreadable) in try disk.append(UnsafeRawBufferPointer(rows)) }
+        try rows.withUnsafeBufferPointer { rows throws(TraceError) in try disk.append(UnsafeRawBufferPointer(rows)) }
         runs.append(Run(unread: start..<disk.length))
         rows.removeAll(keepingCapacity: true)
     }
 
     /// - Returns: Whether the run had more rows.
-    private mutating func refill(_ run: Int) throws(Unreadable) -> Bool {
+    private mutating func refill(_ run: Int) throws(TraceError) -> Bool {
         let (disk, unread, size) = (disk, runs[run].unread, MemoryLayout<RawRow>.stride)
         let count = min(Self.rowsPerRead, unread.count / size)
         let blank = RawRow(RecordedArrival(node: .empty, arrival: 0), node: 0)
         var rows = Array(repeating: blank, count: count)
-        try rows.withUnsafeMutableBufferPointer { rows throws(Unreadable) in
+        try rows.withUnsafeMutableBufferPointer { rows throws(TraceError) in
             _ = try disk.read(into: UnsafeMutableRawBufferPointer(rows), at: unread.lowerBound)
         }
         runs[run] = Run(unread: (unread.lowerBound + count * size)..<unread.upperBound, rows: rows)
@@ -94,7 +95,7 @@ struct RowSorter {
         heads.insert(head, at: heads.partitioningIndex { $0 < head })
     }
 
-    private mutating func merged() throws(Unreadable) -> RawRow {
+    private mutating func merged() throws(TraceError) -> RawRow {
         let run = heads.removeLast().run
         let row = runs[run].rows[runs[run].position]
         runs[run].position += 1

@@ -8,7 +8,7 @@ struct StatusChoice {
     private(set) var marks = FailureMarks()
 
     init(_ sample: TableSample, apartFrom taken: Set<Int>, node: NodeChoice, options: TraceOptions)
-        throws(MalformedLine)
+        throws(TraceError)
     {
         let successValues = SuccessValues(options.successValues)
         let free = sample.guessable.filter { !taken.contains($0.index) }
@@ -16,7 +16,7 @@ struct StatusChoice {
             var cells = sample.word(named: text)
             if cells == nil { cells = try sample.columns(text, of: "--status-column").first }
             guard cells != nil || successValues == nil else {
-                throw MalformedLine("--success-values needs a column of statuses: leave out --status-column none")
+                throw TraceError("--success-values needs a column of statuses: leave out --status-column none")
             }
             status = cells.map { StatusColumn($0, isStated: true, successValues: successValues) }
         } else if let successValues {
@@ -36,7 +36,7 @@ struct StatusChoice {
 
     /// The column that has one of the values. Among several, one that also has other values wins, and then one with a fitting name.
     private static func column(with values: SuccessValues, among columns: [TableSample.Column], _ sample: TableSample)
-        throws(MalformedLine)
+        throws(TraceError)
         -> TableSample.Column
     {
         var found = columns.filter { $0.map(values.contains).contains(true) }
@@ -46,12 +46,12 @@ struct StatusChoice {
         if !mixed.isEmpty { found = mixed }
         if found.contains(where: \.name.isStatus) { found = found.filter(\.name.isStatus) }
         guard let first = found.first else {
-            throw MalformedLine(
+            throw TraceError(
                 "no column has a value of --success-values: give whole cells (in a log, single words), "
                     + "or name the column with --status-column")
         }
         guard found.count == 1 else {
-            throw MalformedLine(
+            throw TraceError(
                 "the columns \(quoted(first.title)) and \(quoted(found[1].title)) both have a value of --success-values: "
                     + "name one with --status-column")
         }

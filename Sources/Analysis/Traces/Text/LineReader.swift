@@ -2,14 +2,6 @@ import PhiArrivals
 import PhiPlainText
 import PhiPlatform
 
-/// One line in UTF-8, without its end. It may have bytes that are no text.
-struct Line {
-    enum Ending { case newline, endOfFile }
-
-    var bytes: UnsafeRawBufferPointer  // valid until the next line is read
-    var ending: Ending
-}
-
 /// Decodes a file and splits it into lines, with one reused buffer.
 struct LineReader {
     static let maxLineLength = 1 << 20  // bytes
@@ -21,7 +13,9 @@ struct LineReader {
     }
 
     private(set) var number = 0  // number of the line read last; the first is 1
-    let bytes: ByteReader
+    /// Whether the line read last has no line end.
+    private(set) var isUnfinished = false
+    private let file: UnpackedFile
     private var text = TextStream()
     private let storage = Storage()
     private let buffer: UnsafeMutableRawBufferPointer
@@ -29,23 +23,23 @@ struct LineReader {
     private var searched = 0  // unread bytes that have no line end
     private var isAtEnd = false
 
-    /// - Parameter bytes: At the start of the file.
-    init(_ bytes: ByteReader) {
-        self.bytes = bytes
+    /// - Parameter file: At its start.
+    init(_ file: UnpackedFile) {
+        self.file = file
         buffer = storage.buffer
     }
 
     var encoding: String { text.encoding.rawValue }
 
-    /// - Returns: The next line; nil at the end.
-    @inline(__always) mutating func next() throws(TraceError) -> Line? {
+    /// - Returns: The next line in UTF-8, which may have bytes that are no text. It is valid until the next call. Nil at the end.
+    @inline(__always) mutating func next() throws(TraceError) -> UnsafeRawBufferPointer? {
         while true {
             let rest = UnsafeRawBufferPointer(rebasing: buffer[unread])
             if let length = rest.firstIndex(ofByte: 0x0A, from: searched), length <= Self.maxLineLength {
                 unread = (unread.lowerBound + length + 1)..<unread.upperBound
                 searched = 0
                 number += 1
-                return Line(bytes: UnsafeRawBufferPointer(rebasing: rest[..<length]), ending: .newline)
+                return rest.part(..<length)
             }
             guard isAtEnd else {
                 try fill()
@@ -55,24 +49,25 @@ struct LineReader {
             unread = unread.upperBound..<unread.upperBound
             searched = 0
             number += 1
-            return Line(bytes: rest, ending: .endOfFile)
+            isUnfinished = true
+            return rest
         }
     }
 
     /// Moves the unread bytes to the front and reads more behind them.
     private mutating func fill() throws(TraceError) {
         guard unread.count <= Self.maxLineLength else {
-            throw TraceError(file: bytes.file, line: number + 1, reason: "the line is longer than the maximum of 1 MiB")
+            throw TraceError("the line is longer than the maximum of 1 MiB", line: number + 1)
         }
         if unread.lowerBound > 0 { buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[unread])) }
         searched = unread.count
         let room = UnsafeMutableRawBufferPointer(rebasing: buffer[searched..<(searched + Self.piece)])
-        do throws(Unreadable) {
-            let count = try text.read(into: room) { [bytes] room throws(Unreadable) in try bytes.read(into: room) }
+        do throws(TraceError) {
+            let count = try text.read(into: room) { [file] room throws(TraceError) in try file.unpack(into: room) }
             unread = 0..<(searched + count)
             isAtEnd = count == 0
         } catch {
-            throw TraceError(file: bytes.file, line: number + 1, reason: error.reason)
+            throw TraceError(error.reason, line: number + 1)
         }
     }
 }
