@@ -38,9 +38,3 @@ extension RecordedDelays {
         self = recorded
     }
 }
-
-extension TraceSummary {
-    init(_ description: FormatDescription) {
-        self.init(file: "", format: description.key, title: description.title, remarks: description.warnings)
-    }
-}

@@ -147,7 +147,7 @@ struct ColumnName {
 
     // MARK: Words
 
-    private static func set(_ words: String) -> Set<String> { Set(words.split(separator: " ").map(String.init)) }
+    static func set(_ words: String) -> Set<String> { Set(words.split(separator: " ").map(String.init)) }
 
     static let partsOfTime = [
         "year yyyy yr", "month mon mo", "day dd", "hour hours hh hr", "minute minutes min", "second seconds sec ss",

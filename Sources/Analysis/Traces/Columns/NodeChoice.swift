@@ -8,6 +8,13 @@ struct NodeChoice {
         case cells([CellPart])
         /// Each of these columns is a node, which is heard in the rows where it has a value.
         case headers([Int])
+
+        var columns: [Int] {
+            switch self {
+            case .cells(let parts): parts.map(\.column)
+            case .headers(let columns): columns
+            }
+        }
     }
 
     private(set) var nodes = Nodes.cells([])
@@ -148,14 +155,5 @@ extension TableSample.Column {
     /// Whether all its values are 0 or 1.
     var isBinary: Bool {
         values.count <= 4 && share { [0, 1].contains(NumberStyle.wholeNumber($0)) } == 1
-    }
-}
-
-extension UnsafeRawBufferPointer {
-    /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
-    var isAddress: Bool {
-        guard !contains(where: \.isPadding), !NumberStyle.isNumber(self) else { return false }
-        let (points, colons) = (count { $0 == UInt8(ascii: ".") }, count { $0 == UInt8(ascii: ":") })
-        return points >= (first?.isDecimalDigit == true ? 3 : 2) || colons >= 3 || has("://")
     }
 }

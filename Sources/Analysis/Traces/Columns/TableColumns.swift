@@ -143,12 +143,3 @@ struct TableColumns {
         summary.remarks += doubts + time.warnings
     }
 }
-
-extension NodeChoice.Nodes {
-    var columns: [Int] {
-        switch self {
-        case .cells(let parts): parts.map(\.column)
-        case .headers(let columns): columns
-        }
-    }
-}

@@ -12,7 +12,7 @@ struct AccessLog: LineFormat {
     private static let columns = ["time", "client", "status", "user", "path", "url", "agent"]
 
     var description: FormatDescription {
-        FormatDescription(key: "access_log", title: "access log", hasFields: true, mayHaveKinds: true)
+        FormatDescription(key: "access_log", title: "access log", mayHaveKinds: true)
     }
 
     init?(head: TraceHead, options: TraceOptions) {

@@ -17,9 +17,7 @@ struct CANDump: LineFormat {
     private var firstInterface: [UInt8] = []
     private static let columns = ["time", "id", "interface"]
 
-    var description: FormatDescription {
-        FormatDescription(key: "candump", title: "output of candump", hasFields: true)
-    }
+    var description: FormatDescription { FormatDescription(key: "candump", title: "output of candump") }
 
     init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let times = TimeReader(options.notation)

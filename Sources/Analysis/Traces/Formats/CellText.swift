@@ -39,13 +39,3 @@ struct CellText {
         }
     }
 }
-
-extension RecordFields {
-    /// A text that is valid until the next record is read.
-    @inline(__always) func cell(_ compose: (inout CellText) -> Void) -> UnsafeRawBufferPointer {
-        CellText.with {
-            compose(&$0)
-            return copy($0.text)
-        }
-    }
-}

@@ -9,9 +9,7 @@ struct JSONDocument: BinaryFormat {
     private var advice = ""
     private var journal: JournalColumns?
 
-    var description: FormatDescription {
-        FormatDescription(key: "json", title: "JSON", hasFields: true, mayHaveKinds: true)
-    }
+    var description: FormatDescription { FormatDescription(key: "json", title: "JSON", mayHaveKinds: true) }
 
     init?(magic: UnsafeRawBufferPointer) {
         var text = LineScanner(magic)

@@ -7,7 +7,7 @@ struct JSONLines: LineFormat {
     private var messageKey: [UInt8]?
 
     var description: FormatDescription {
-        FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true, mayHaveKinds: true)
+        FormatDescription(key: "json_lines", title: "JSON Lines", mayHaveKinds: true)
     }
 
     /// How to convert a document that begins with these bytes.
@@ -94,14 +94,11 @@ struct JournalColumns {
         guard objects.contains(where: { $0.contains("\"\(Self.time)\"".utf8) }) else { return nil }
     }
 
-    private static func add(_ names: [String], to fields: RecordFields) {
-        for var name in names { name.withUTF8 { _ = fields.column(named: UnsafeRawBufferPointer($0)) } }
-    }
-
     /// Before an entry is read.
     func begin(_ fields: RecordFields) {
         guard fields.names.isEmpty else { return }
-        Self.add([Self.time, "_HOSTNAME"] + Self.misleading + ["MESSAGE"], to: fields)
+        let names = [Self.time, "_HOSTNAME"] + Self.misleading + ["MESSAGE"]
+        for name in names { _ = Array(name.utf8).withUnsafeBytes(fields.column(named:)) }
         fields.assign(.time, to: 0, unit: .microseconds)
         fields.assign(.node, to: 1)
     }

@@ -30,7 +30,7 @@ struct PacketCapture: BinaryFormat {
     var description: FormatDescription {
         let name = isNextGeneration ? "pcapng" : "pcap"
         return FormatDescription(
-            key: name, title: "packet capture (\(name))", hasFields: true,
+            key: name, title: "packet capture (\(name))",
             warnings: unknownLink.map { [Self.advice($0)] } ?? [])
     }
 

@@ -98,10 +98,8 @@ struct PingReply {
             let start = before.lastIndex(where: { $0.isOne(of: "= ") })
         else { throw Self.malformed(line) }
         let number = before.part((start + 1)...)
-        roundTrip = withUnsafeTemporaryAllocation(byteCount: number.count, alignment: 1) { copy in
-            for index in number.indices { copy[index] = number[index] == UInt8(ascii: ",") ? 0x2E : number[index] }
-            return DecimalNumber(UnsafeRawBufferPointer(rebasing: copy[..<number.count]))?.scaled(by: 6)
-        }
+        let style: NumberStyle = number.has(",") ? .comma : .point
+        roundTrip = style.parse(number) { $0.scaled(by: 6) }.flatMap(\.self)
         guard let roundTrip, roundTrip >= 0 else { throw Self.malformed(line) }
         scanner.skip(anyOf: " \t-:,;|")
         rest = scanner.rest

@@ -8,7 +8,7 @@ struct ContainerLog: LineFormat {
     private var message = LogMessage()
 
     var description: FormatDescription {
-        FormatDescription(key: "log", title: "log of Docker", hasFields: true, mayHaveKinds: !message.hasTopics)
+        FormatDescription(key: "log", title: "log of Docker", mayHaveKinds: !message.hasTopics)
     }
 
     init?(head: TraceHead, options: TraceOptions) {

@@ -19,7 +19,7 @@ struct LogLines: LineFormat {
     private var hasPrefixes = false
 
     var description: FormatDescription {
-        FormatDescription(key: "log", title: "log", hasFields: true, mayHaveKinds: !message.hasTopics)
+        FormatDescription(key: "log", title: "log", mayHaveKinds: !message.hasTopics)
     }
 
     init?(head: TraceHead, options: TraceOptions) throws(TraceError) {

@@ -9,8 +9,7 @@ struct LogMessage {
     private(set) var hasTopics = false
 
     static let maxWords = 24
-    private static let nodeKeys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID"]
-    private static let keys = nodeKeys + ["SEQ"]
+    private static let nodeKeys = WordList("node host device sensor client peer id")
 
     init() {}
 
@@ -69,7 +68,7 @@ struct LogMessage {
             if StatusWords.reportsFailure(word, after: before, followedBy: text.rest) { isFailure = true }
             if position < columns.count { fields[position] = word }
             if word.contains(UInt8(ascii: ":")) { Self.readParts(of: word, into: fields) }
-            if before.isAny(of: Self.keys), word.contains(where: \.isDecimalDigit),
+            if Self.nodeKeys.contains(before) || before.isIgnoringCase("SEQ"), word.contains(where: \.isDecimalDigit),
                 let column = fields.column(named: before)
             {
                 fields[column] = word
@@ -82,7 +81,7 @@ struct LogMessage {
         var text = LineScanner(word)
         while let key = text.parse(until: ":") {
             let value = text.parse(until: ",") ?? text.rest
-            if key.isAny(of: nodeKeys), let column = fields.column(named: key) { fields[column] = value }
+            if nodeKeys.contains(key), let column = fields.column(named: key) { fields[column] = value }
         }
     }
 
@@ -129,15 +128,13 @@ struct LogMessage {
 enum LogLevel {
     case ordinary, error
 
-    private static let errors: [StaticString] = ["ERROR", "ERR", "CRITICAL", "CRIT", "FATAL", "SEVERE"]
-    private static let others: [StaticString] = [
-        "INFO", "INF", "DEBUG", "DBG", "TRACE", "NOTICE", "WARN", "WARNING", "WRN",
-    ]
+    private static let errors = WordList("error err critical crit fatal severe")
+    private static let others = WordList("info inf debug dbg trace notice warn warning wrn")
 
     init?(_ word: UnsafeRawBufferPointer, ignoringCase: Bool = false) {
         guard ignoringCase || word.last.map({ $0 <= UInt8(ascii: "Z") }) == true else { return nil }
-        guard word.isAny(of: Self.errors) || word.isAny(of: Self.others) else { return nil }
-        self = word.isAny(of: Self.errors) ? .error : .ordinary
+        guard Self.errors.contains(word) || Self.others.contains(word) else { return nil }
+        self = Self.errors.contains(word) ? .error : .ordinary
     }
 
     init?(amongFirstWordsOf text: UnsafeRawBufferPointer) {
@@ -159,29 +156,4 @@ enum LogLevel {
         self.init(LogMessage.bare(word))
         text = rest.rest
     }
-}
-
-extension LineScanner {
-    /// `key=value` or `key="a value"`; nil for another word.
-    mutating func parsePair() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
-        var text = self
-        let key = text.parse(upTo: " \t=,;/?\"")
-        guard !key.isEmpty, text.skip("=") else { return nil }
-        let value = text.parseQuoted() ?? text.parse(upTo: " \t").stripped(of: ",;')]")
-        self = text
-        return (key.stripped(of: "(["), value)
-    }
-}
-
-extension UnsafeRawBufferPointer {
-    /// - Parameter word: In capitals.
-    func isIgnoringCase(_ word: StaticString) -> Bool {
-        count == word.utf8CodeUnitCount && indices.allSatisfy { self[$0] & 0xDF == word.utf8Start[$0] }
-    }
-
-    fileprivate func isAny(of words: [StaticString]) -> Bool { words.contains(where: isIgnoringCase) }
-}
-
-extension StaticString {
-    var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
 }

@@ -61,9 +61,12 @@ struct LogSample {
             if index == entries.count {
                 guard index < Self.maxWordings else { continue }
                 indices[reader.bytes] = index
-                entries.append(Entry(reader.bytes, fields, at: lines))
+                entries.append(
+                    Entry(key: reader.bytes, example: Array(fields.line.prefix(2048)), extent: lines...lines))
             }
-            entries[index].add(fields, at: lines)
+            entries[index].count += 1
+            entries[index].extent = entries[index].extent.lowerBound...lines
+            if fields.reportsFailure { entries[index].failures += 1 }
             guard entries[index].count <= Self.maxRows(atSize: size) else { continue }
             let row = TableSample.Row(fields)
             entries[index].rows.append(rows.count)
@@ -95,14 +98,10 @@ struct LogSample {
 
     func count(of wordings: [Int]) -> Int { wordings.reduce(0) { $0 + entries[$1].count } }
 
-    /// The last row up to which the sample has all lines of these wordings.
-    func horizon(of wordings: [Int]) -> Int {
-        wordings.map { entries[$0] }.filter { $0.rows.count < $0.count }.compactMap(\.rows.last).min() ?? table.count
-    }
-
-    /// The rows of these wordings up to their horizon, in the order of the file.
+    /// The rows of these wordings in the order of the file, as far as the sample has all their lines.
     func rows(of wordings: [Int]) -> [Int] {
-        let horizon = horizon(of: wordings)
+        let cut = wordings.map { entries[$0] }.filter { $0.rows.count < $0.count }
+        let horizon = cut.compactMap(\.rows.last).min() ?? table.count
         return wordings.flatMap { entries[$0].rows.prefix { $0 <= horizon } }.sorted()
     }
 
@@ -171,18 +170,5 @@ extension UnsafeRawBufferPointer {
     fileprivate var hasOnlyCells: Bool {
         let hasLevel = split(whereSeparator: \.isPadding).contains { LogLevel(.init(rebasing: $0)) != nil }
         return !hasLevel && !contains { $0.isOne(of: "=[{") } && !has(": ") && !has(", ")
-    }
-}
-
-extension LogSample.Entry {
-    fileprivate init(_ key: [UInt8], _ fields: RecordFields, at position: Int) {
-        self.init(
-            key: key, example: Array(fields.line.prefix(2048)), extent: position...position)
-    }
-
-    fileprivate mutating func add(_ fields: RecordFields, at position: Int) {
-        count += 1
-        extent = extent.lowerBound...position
-        if fields.reportsFailure { failures += 1 }
     }
 }

@@ -132,8 +132,3 @@ struct WordingReader {
         }
     }
 }
-
-extension UInt8 {
-    var isLetter: Bool { lowercasedASCII &- UInt8(ascii: "a") < 26 }
-    var isPartOfName: Bool { isLetter || isDecimalDigit || isOne(of: "._-+") }
-}

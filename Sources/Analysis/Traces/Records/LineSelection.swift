@@ -30,19 +30,15 @@ package struct TracePattern {
         phrases = isPlain ? parts.map { Array($0.utf8) } : nil
     }
 
-    enum Match {
-        case none
-        /// The pattern has no group.
-        case line
-        case node([UInt8])
-    }
-
-    func match(_ line: UnsafeRawBufferPointer) -> Match {
-        if let phrases { return line.has(inOrder: phrases) ? .line : .none }
-        let searchable = SearchableLine(line)
-        guard let found = try? expression.firstMatch(in: searchable.text) else { return .none }
-        guard found.output.count > 1 else { return .line }
-        return .node(searchable.bytes(of: found.output.dropFirst().lazy.compactMap(\.substring).first ?? ""))
+    /// Whether the present record matches. If the pattern has a group, the record gets its node.
+    func selects(_ fields: RecordFields) -> Bool {
+        if let phrases { return fields.line.has(inOrder: phrases) }
+        let searchable = SearchableLine(fields.line)
+        guard let found = try? expression.firstMatch(in: searchable.text) else { return false }
+        guard found.output.count > 1 else { return true }
+        let name = searchable.bytes(of: found.output.dropFirst().lazy.compactMap(\.substring).first ?? "")
+        fields.state(node: fields.copy(name), inColumn: "pattern")
+        return true
     }
 }
 
@@ -83,25 +79,7 @@ struct SelectedRecords: RecordSource {
             guard let sender = Exchange.sender(in: fields) else { return false }
             fields.state(node: sender, inColumn: "from")
             return true
-        case .pattern(let pattern):
-            let match = pattern.match(fields.line)
-            if case .none = match { return false }
-            if case .node(let name) = match { fields.state(node: fields.copy(name), inColumn: "pattern") }
-            return true
+        case .pattern(let pattern): return pattern.selects(fields)
         }
-    }
-}
-
-extension UnsafeRawBufferPointer {
-    func has(inOrder phrases: [[UInt8]]) -> Bool {
-        var position = 0
-        for phrase in phrases where !phrase.isEmpty {
-            repeat {
-                guard let found = firstIndex(ofByte: phrase[0], from: position) else { return false }
-                position = found + 1
-            } while !part((position - 1)...).starts(with: phrase)
-            position += phrase.count - 1
-        }
-        return true
     }
 }

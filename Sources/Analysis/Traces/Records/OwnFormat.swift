@@ -27,25 +27,16 @@ struct OwnFormat: LineFormat {
 
     /// A row exactly as Phi writes it, unless its name is in quotes.
     @inline(__always) private static func plainRow(_ line: UnsafeRawBufferPointer) -> RecordedArrival? {
-        var commas = (0, 0, 0)
-        var found = 0
-        for index in line.indices where line[index] == comma {
-            switch found {
-            case 0: commas.0 = index
-            case 1: commas.1 = index
-            default: commas.2 = index
-            }
-            found += 1
-        }
-        guard found == 3, commas.0 > 0, line[0] != UInt8(ascii: "\""), !line[0].isPadding,
-            !line[commas.0 - 1].isPadding,
-            let sequence = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.0 + 1)..<commas.1])),
-            let arrival = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.2 + 1)...]))
+        guard let first = line.firstIndex(ofByte: comma), first > 0, line[0] != UInt8(ascii: "\""), !line[0].isPadding,
+            !line[first - 1].isPadding,
+            let second = line.firstIndex(ofByte: comma, from: first + 1),
+            let third = line.firstIndex(ofByte: comma, from: second + 1),
+            let sequence = wholeNumber(line.part((first + 1)..<second)),
+            let arrival = wholeNumber(line.part((third + 1)..<line.count))
         else { return nil }
-        let sent = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.1 + 1)..<commas.2]))
-        guard sent != nil || commas.1 + 1 == commas.2 else { return nil }
-        return RecordedArrival(
-            node: UnsafeRawBufferPointer(rebasing: line[..<commas.0]), sequence: sequence, sent: sent, arrival: arrival)
+        let sent = wholeNumber(line.part((second + 1)..<third))
+        guard sent != nil || second + 1 == third else { return nil }
+        return RecordedArrival(node: line.part(0..<first), sequence: sequence, sent: sent, arrival: arrival)
     }
 
     private static func unusualRow(_ line: UnsafeRawBufferPointer, _ fields: RecordFields) throws(TraceError)

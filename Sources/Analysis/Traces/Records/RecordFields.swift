@@ -73,6 +73,14 @@ final class RecordFields {
         return names.count - 1
     }
 
+    /// Gives a new file these columns, which are numbered from 0. The first has the times.
+    @inline(__always) func begin(with columns: [String], node: Int? = nil, unit: TimeUnit? = nil) {
+        guard names.isEmpty else { return }
+        for name in columns { addColumn(name) }
+        assign(.time, to: 0, unit: unit)
+        if let node { assign(.node, to: node) }
+    }
+
     /// Says what a column means. Only an option overrides that.
     func assign(_ role: ColumnRole, to column: Int, unit: TimeUnit? = nil) {
         roles[role] = column
@@ -130,6 +138,14 @@ final class RecordFields {
         return UnsafeRawBufferPointer(rebasing: copies[start..<end])
     }
 
+    /// A text that is valid until the next record is read.
+    @inline(__always) func cell(_ compose: (inout CellText) -> Void) -> UnsafeRawBufferPointer {
+        CellText.with {
+            compose(&$0)
+            return copy($0.text)
+        }
+    }
+
     /// Empties all cells. The reader does that before each record.
     @inline(__always) func clear() {
         filled = 0
@@ -139,7 +155,3 @@ final class RecordFields {
 
 /// What a column can mean.
 enum ColumnRole: Hashable { case time, node, sequence, sent, status }
-
-extension UnsafeRawBufferPointer {
-    static var empty: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
-}

@@ -24,6 +24,7 @@ protocol LineFormat: TraceFormat {
 
 extension LineFormat {
     func finish() throws(TraceError) {}
+    func records(of file: UnpackedFile) -> any RecordSource { LineRecords(format: self, file: file) }
 }
 
 /// A format that is no text.
@@ -34,6 +35,10 @@ protocol BinaryFormat: TraceFormat {
     mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(TraceError) -> Record?
 }
 
+extension BinaryFormat {
+    func records(of file: UnpackedFile) -> any RecordSource { BinaryRecords(format: self, file: file) }
+}
+
 /// What a report says about a format.
 struct FormatDescription {
     /// For programs, such as `json_lines`.
@@ -41,7 +46,7 @@ struct FormatDescription {
     /// For people, such as “JSON Lines”.
     var title: String
     /// Whether the records are `fields`, among which columns are chosen, or else `arrival`s.
-    var hasFields: Bool
+    var hasFields = true
     /// Whether the records may be the messages of a program, of which only one kind is a heartbeat.
     var mayHaveKinds = false
     /// What the user should know about this file. They are asked for after the last record.

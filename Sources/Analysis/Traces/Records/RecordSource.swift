@@ -8,16 +8,8 @@ protocol RecordSource {
     /// Nil if the file is no text.
     var encoding: String? { get }
 
-    /// - Returns: Nil at the end. Never `nothing`.
+    /// - Returns: Nil at the end.
     mutating func next() throws(TraceError) -> Record?
-}
-
-extension LineFormat {
-    func records(of file: UnpackedFile) -> any RecordSource { LineRecords(format: self, file: file) }
-}
-
-extension BinaryFormat {
-    func records(of file: UnpackedFile) -> any RecordSource { BinaryRecords(format: self, file: file) }
 }
 
 struct LineRecords<Format: LineFormat>: RecordSource {
@@ -67,16 +59,8 @@ struct BinaryRecords<Format: BinaryFormat>: RecordSource {
     var encoding: String? { nil }
 
     mutating func next() throws(TraceError) -> Record? {
-        while true {
-            fields.clear()
-            fields.number += 1
-            do throws(TraceError) {
-                let record = try format.read(bytes, into: fields)
-                if case .nothing? = record { continue }
-                return record
-            } catch {
-                throw fields.error(error.reason)
-            }
-        }
+        fields.clear()
+        fields.number += 1
+        do { return try format.read(bytes, into: fields) } catch { throw fields.error(error.reason) }
     }
 }

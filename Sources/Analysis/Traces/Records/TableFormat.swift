@@ -4,7 +4,6 @@ import PhiBasics
 /// A table as programs and spreadsheets write it. Its layout says where its rows begin; which columns matter is decided later.
 struct TableFormat: LineFormat {
     private let layout: TableLayout
-    private let splitter: CellSplitter
     private let header: [[UInt8]]
     private var overlong: (count: Int, first: Int) = (0, 0)
     private var hasTooManyColumns = false
@@ -16,7 +15,6 @@ struct TableFormat: LineFormat {
     init?(head: TraceHead, options: TraceOptions) {
         guard let layout = TableLayout(head, notation: options.notation) else { return nil }
         self.layout = layout
-        splitter = layout.splitter
         header = layout.header.map { Array($0.utf8) }
     }
 
@@ -40,7 +38,7 @@ struct TableFormat: LineFormat {
             case .none: "one column"
             }
         if header.isEmpty { title += ", no header" }
-        var description = FormatDescription(key: "table", title: title, hasFields: true)
+        var description = FormatDescription(key: "table", title: title)
         if overlong.count > 0 {
             description.warnings.append(
                 "line \(overlong.first) has more cells than the header (\(overlong.count) in all), so its columns may be "
@@ -109,7 +107,7 @@ struct TableFormat: LineFormat {
         of line: UnsafeRawBufferPointer, into fields: RecordFields
     ) throws(TraceError) -> CellSplitter.Row? {
         if pending.bytes.isEmpty {
-            let row = splitter.split(line, into: fields)
+            let row = layout.splitter.split(line, into: fields)
             guard row.isOpen, !Self.isComment(line) else { return row }
             pending.bytes += line
             pending.first = fields.number
@@ -122,7 +120,7 @@ struct TableFormat: LineFormat {
             throw unclosedQuote
         }
         guard line.contains(UInt8(ascii: "\"")) else { return nil }
-        let row = splitter.split(fields.copy(pending.bytes), into: fields)
+        let row = layout.splitter.split(fields.copy(pending.bytes), into: fields)
         guard !row.hasStrayQuote else { throw unclosedQuote }
         guard !row.isOpen else { return nil }
         pending.bytes.removeAll(keepingCapacity: true)

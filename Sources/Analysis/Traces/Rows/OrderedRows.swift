@@ -25,7 +25,7 @@ struct OrderedRows {
         var options = options
         options.modified = file.modified
         let format = try KnownFormats.format(of: file, options: options)
-        summary = TraceSummary(format.description)
+        summary = TraceSummary(file: path, format: format.description.key, title: format.description.title, remarks: [])
         intake = RowIntake(capacity: capacity)
         stream = LineRecords(format: OwnFormat(), file: file)
         plan = try ReadingPlan(format, of: file, options: options)
@@ -123,7 +123,7 @@ struct OrderedRows {
     }
 
     private mutating func conclude(_ records: some RecordSource) throws(TraceError) {
-        summary = TraceSummary(records.description)
+        summary.remarks = records.description.warnings
         if let warning = intake.dropTotals() { summary.remarks.append(warning) }
         (summary.encoding, summary.dropped) = (records.encoding, intake.leftOut.counts)
         summary.example = intake.example

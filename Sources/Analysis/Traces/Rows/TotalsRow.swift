@@ -1,9 +1,8 @@
 /// Recognises the rows with which spreadsheets sum up a table.
 enum TotalsRow {
-    private static let words = Set(
-        ("total totals subtotal grand sum average avg mean median count min max summe gesamt gesamtergebnis ergebnis "
-            + "mittelwert somme moyenne général totale totaal suma итого 合计 合計 总计").split(separator: " ").map(
-                String.init))
+    private static let words = ColumnName.set(
+        "total totals subtotal grand sum average avg mean median count min max summe gesamt gesamtergebnis ergebnis "
+            + "mittelwert somme moyenne général totale totaal suma итого 合计 合計 总计")
 
     static func isLabel(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count <= 24, !name.contains(where: \.isDecimalDigit) else { return false }

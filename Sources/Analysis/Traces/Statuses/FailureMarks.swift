@@ -46,7 +46,3 @@ extension TableSample.Column {
     var hasLoneNegative: Bool { values.count > 2 && negatives.count == 1 && !map(NumberStyle.wholeNumber).contains(0) }
     var negatives: [[UInt8]] { values.filter { $0.withUnsafeBytes { $0.isNegative } } }
 }
-
-extension UnsafeRawBufferPointer {
-    var isNegative: Bool { count > 1 && self[0] == UInt8(ascii: "-") && self[1].isDecimalDigit }
-}

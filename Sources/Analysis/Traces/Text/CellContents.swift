@@ -24,12 +24,14 @@ extension UnsafeRawBufferPointer {
         return missingValues.contains(self)
     }
     var isNumberOrMissing: Bool { NumberStyle.isNumber(self) || isMissingValue }
+    var isNegative: Bool { count > 1 && self[0] == UInt8(ascii: "-") && self[1].isDecimalDigit }
+
+    /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
+    var isAddress: Bool {
+        guard !contains(where: \.isPadding), !NumberStyle.isNumber(self) else { return false }
+        let (points, colons) = (count { $0 == UInt8(ascii: ".") }, count { $0 == UInt8(ascii: ":") })
+        return points >= (first?.isDecimalDigit == true ? 3 : 2) || colons >= 3 || has("://")
+    }
 }
 
 private let missingValues = WordList("- -- na n/a #n/a nan nat null (null) none nil \\n <na>")
-
-extension UInt8 {
-    var isDecimalDigit: Bool { self &- UInt8(ascii: "0") < 10 }
-    var isPadding: Bool { self == UInt8(ascii: " ") || self == UInt8(ascii: "\t") }
-    var lowercasedASCII: UInt8 { self &- UInt8(ascii: "A") < 26 ? self | 0x20 : self }
-}

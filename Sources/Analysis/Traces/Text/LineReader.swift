@@ -1,6 +1,5 @@
 import PhiArrivals
 import PhiPlainText
-import PhiPlatform
 
 /// Decodes a file and splits it into lines, with one reused buffer.
 struct LineReader {
@@ -69,14 +68,5 @@ struct LineReader {
         } catch {
             throw TraceError(error.reason, line: number + 1)
         }
-    }
-}
-
-extension UnsafeRawBufferPointer {
-    @inline(__always) func firstIndex(ofByte byte: UInt8, from start: Int = 0) -> Int? {
-        guard start < count, let baseAddress, let found = memchr(baseAddress + start, CInt(byte), count - start) else {
-            return nil
-        }
-        return UnsafeRawPointer(found) - baseAddress
     }
 }

@@ -26,18 +26,41 @@ struct LineScanner {
         defer { rest = UnsafeRawBufferPointer(rebasing: rest[end...]) }
         return UnsafeRawBufferPointer(rebasing: rest[..<end])
     }
-}
 
-extension UnsafeRawBufferPointer {
-    func starts(with text: StaticString) -> Bool { text.withUTF8Buffer { starts(with: $0) } }
-
-    /// Offset of the first occurrence of the text; nil if it does not occur.
-    func firstIndex(of text: StaticString) -> Int? {
-        guard count >= text.utf8CodeUnitCount else { return nil }
-        return (0...(count - text.utf8CodeUnitCount)).first { self[$0...].starts(with: text) }
+    @inline(__always) mutating func skip(anyOf signs: StaticString) {
+        drop(rest.firstIndex { !$0.isOne(of: signs) } ?? rest.count)
     }
-}
 
-extension Slice<UnsafeRawBufferPointer> {
-    fileprivate func starts(with text: StaticString) -> Bool { text.withUTF8Buffer { starts(with: $0) } }
+    /// Everything up to one of the signs, or to the end.
+    @inline(__always) mutating func parse(upTo signs: StaticString) -> UnsafeRawBufferPointer {
+        let found = rest.part(..<(rest.firstIndex { $0.isOne(of: signs) } ?? rest.count))
+        drop(found.count)
+        return found
+    }
+
+    /// - Returns: What stands between the next blanks; nil at the end.
+    mutating func parseWord() -> UnsafeRawBufferPointer? {
+        skip(anyOf: " \t")
+        return rest.isEmpty ? nil : parse(upTo: " \t")
+    }
+
+    /// - Returns: What stands in double quotes next, with its backslashes; nil if there is nothing such.
+    mutating func parseQuoted() -> UnsafeRawBufferPointer? {
+        guard rest.first == UInt8(ascii: "\"") else { return nil }
+        var end = 1
+        while end < rest.count, rest[end] != UInt8(ascii: "\"") { end += rest[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        guard end < rest.count else { return nil }
+        defer { drop(end + 1) }
+        return rest.part(1..<end)
+    }
+
+    /// `key=value` or `key="a value"`; nil for another word.
+    mutating func parsePair() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
+        var text = self
+        let key = text.parse(upTo: " \t=,;/?\"")
+        guard !key.isEmpty, text.skip("=") else { return nil }
+        let value = text.parseQuoted() ?? text.parse(upTo: " \t").stripped(of: ",;')]")
+        self = text
+        return (key.stripped(of: "(["), value)
+    }
 }

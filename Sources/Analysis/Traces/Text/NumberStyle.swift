@@ -25,6 +25,19 @@ enum NumberStyle: CaseIterable {
         allCases.contains { $0.parse(text) { _ in } != nil }
     }
 
+    /// A whole number in any style: `7`, `7.0`, `7,0`, or `1,500`.
+    @inline(__always) static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
+        PhiTraces.wholeNumber(text) ?? unusualWholeNumber(text)
+    }
+
+    /// Where two styles fit, the mark separates groups: `1,000` and `1.000` are a thousand.
+    private static func unusualWholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
+        let withPoint = groupedPoint.parse(text, \.exactlyWhole).flatMap(\.self)
+        let withComma = groupedComma.parse(text, \.exactlyWhole).flatMap(\.self)
+        guard let withPoint, let withComma else { return withPoint ?? withComma }
+        return withPoint.magnitude > withComma.magnitude ? withPoint : withComma
+    }
+
     /// Writes the text with a point, and without marks between groups.
     ///
     /// - Returns: Its length; nil if a mark is misplaced.
@@ -67,20 +80,5 @@ enum NumberStyle: CaseIterable {
                 ? 3 : 0
         default: 0
         }
-    }
-}
-
-extension NumberStyle {
-    /// A whole number in any style: `7`, `7.0`, `7,0`, or `1,500`.
-    @inline(__always) static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
-        PhiTraces.wholeNumber(text) ?? unusualWholeNumber(text)
-    }
-
-    /// Where two styles fit, the mark separates groups: `1,000` and `1.000` are a thousand.
-    private static func unusualWholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
-        let withPoint = groupedPoint.parse(text, \.exactlyWhole).flatMap(\.self)
-        let withComma = groupedComma.parse(text, \.exactlyWhole).flatMap(\.self)
-        guard let withPoint, let withComma else { return withPoint ?? withComma }
-        return withPoint.magnitude > withComma.magnitude ? withPoint : withComma
     }
 }

@@ -10,11 +10,9 @@ func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
     guard index < text.count else { return nil }
     var magnitude: UInt64 = 0
     // 19 digits cannot overflow an unsigned 64-bit integer. Longer numbers fit only if they have leading zeros.
-    if text.count - index > 19 {
-        while index < text.count - 19 {
-            guard text[index] == UInt8(ascii: "0") else { return nil }
-            index += 1
-        }
+    while index < text.count - 19 {
+        guard text[index] == UInt8(ascii: "0") else { return nil }
+        index += 1
     }
     while index < text.count {
         let digit = text[index] &- UInt8(ascii: "0")
