@@ -19,7 +19,7 @@ private struct GeneratedTable {
     var text = ""
     /// The arrivals of each node, in milliseconds.
     var truth: Set<[Int]> = []
-    /// Whether several nodes look like one that counts or takes turns, or a header may name the only sender.
+    /// Whether several nodes look like one that counts or takes turns.
     var isAmbiguous = false
     private var random: SplitMix64
 
@@ -53,7 +53,6 @@ private struct GeneratedTable {
         }
         truth = Set(Dictionary(grouping: beats, by: \.node).values.map { $0.map(\.unixMilliseconds) })
         isAmbiguous = nodes == 1 ? further.contains(.shortCounter) : schedule == .evenTurns || schedule == .polledAtOnce
-        if hasHeader, columns.contains(where: { Set($0).count == 1 }) { isAmbiguous = true }
     }
 
     private mutating func beats(of nodes: Int, _ schedule: Schedule) -> [Beat] {
@@ -128,9 +127,7 @@ extension Reading {
         guard reading.series != table.truth else { return }
         let advised = reading.advisedNodeColumns.map { Reading(table.text, options: TraceOptions(nodeColumn: $0)) }
         let isMended = advised.contains { $0.series == table.truth }
-        // Nodes that are polled at once may pass for copies. That warning names the option, but not the column.
-        let asksForColumn = reading.says("rows were taken for copies") && reading.says("use --node-column")
-        #expect(table.isAmbiguous && (isMended || asksForColumn), shown)
+        #expect(table.isAmbiguous && isMended, shown)
     }
 
     @Test(arguments: [5, 12, 100]) func `has a node for each sensor that is polled in turn`(sensors: Int) {
@@ -138,6 +135,18 @@ extension Reading {
             Beat(node: row % sensors, number: 0, row: row, milliseconds: row / sensors * 60_000 + row % sensors * 400)
         }
         MadeTable(nil, beats) { "\($0.unixMilliseconds),\($0.node + 1)" }.read().expect(beats)
+    }
+
+    @Test(arguments: ["time,sensor", "time,room", nil], [4, 10])
+    func `names the column of sensors that send bursts in turn`(header: String?, length: Int) {
+        let beats = (0..<40 * 3 * length).map { row in
+            let (round, place) = row.quotientAndRemainder(dividingBy: 3 * length)
+            return Beat(node: place / length, number: 0, row: row, milliseconds: round * 300_000 + place * 2000)
+        }
+        let table = MadeTable(header, beats) { "\($0.unixMilliseconds),\(["hall", "attic", "garage"][$0.node])" }
+        #expect(table.read().nodes.count == 1)
+        let advised = table.read(TraceOptions(nodeColumn: table.read().advisedNodeColumns.first))
+        #expect(advised.summary?.nodes.map(\.heartbeats) == Array(repeating: 40 * length, count: 3))
     }
 
     @Test(arguments: seeds(10, quickly: 2)) func `has one node whose counter starts again or turns over`(seed: UInt64) {
@@ -161,6 +170,11 @@ extension Reading {
         #expect(table.read().nodes == ["web-0", "web-1"] && table.read().summary?.warnings == [])
         let other = Reading(table.text.replacing("host", with: "device"))
         #expect(other.nodes.count == 1 && other.advisedNodeColumns == ["device"])
+    }
+
+    @Test func `keeps its only host beside words that merely take turns`() {
+        let table = MadeTable("time,host,led", Beat.ofOneNode) { "\($0.iso),pi,\(["red", "green"][$0.number % 2])" }
+        table.read().expect(Beat.ofOneNode, warning: "--node-column led")
     }
 
     @Test(arguments: seeds(24, quickly: 4))

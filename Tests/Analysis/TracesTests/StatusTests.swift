@@ -88,6 +88,25 @@ import Testing
         #expect(heartbeats(statusColumn: "none") == [40, 40, 40])
     }
 
+    @Test(arguments: [("-1.0", 40), ("-127.0", 38)])
+    func `is no negative reading that the other readings approach`(lowest: String, heartbeats: Int) {
+        func reading(_ beat: Beat) -> String {
+            (19...20).contains(beat.number) ? lowest : "\(abs(2 * beat.number - 39) / 2).5"
+        }
+        let wide = MadeTable("time,probe1,probe2", Beat.ofOneNode) { "\($0.iso),\(reading($0)),4.\($0.row % 7)" }
+        #expect(wide.read(TraceOptions(nodeColumn: "headers")).summary?.nodes.map(\.heartbeats) == [heartbeats, 40])
+        #expect(MadeTable(nil, Beat.ofOneNode) { "\($0.iso),\(reading($0))" }.read().rows.count == heartbeats)
+    }
+
+    @Test(arguments: ["mode", "Power Mode", "profile", "firmware"], [("auto", "manual"), ("1", "0")])
+    func `is not unknown because of a column that names a choice`(name: String, values: (String, String)) {
+        let reading = Self.table(name, values.0, values.1).read()
+        reading.expect(warning: "was not read as a status")
+        #expect(reading.summary?.unknownStatuses == nil)
+        let beside = Self.table("\(name),pomp", "\(values.0),Draait", "\(values.1),Gestopt").read()
+        #expect(beside.summary?.unknownStatuses?.column == "pomp")
+    }
+
     @Test func `may be a failure in a second column`() {
         let table = MadeTable("time,host,status,result") {
             "\($0.iso),\($0.name),\($0.number < 30 ? "up" : "down"),\($0.number == 3 ? "timeout" : "ok")"

@@ -72,17 +72,14 @@ struct NodeChoice {
         // Thousands of nodes have too few lines in the sample to show a pace.
         let many = columns.first { isLog && $0.values.count > 1000 && !$0.isNumeric && $0.shareOfReturns > 0.5 }
         let usual = found.cadence.isRegular ? nil : sample.fields.roles[.node].map(sample.column)
-        let labels = filled.filter { $0.values.count == 1 && $0.name.node > .none }
-        var chosen = found.cells ?? stated.first ?? many ?? usual
-        var rival = found.rival
-        // A table that names its only sender has other nodes only in a column that fits better, or is called so too.
-        if !isLog, !found.fitsBetter, let hint = found.hint, labels.contains(where: { hint < $0.name.minHintOfOthers })
-        {
-            rival = chosen?.title
-            chosen = nil
-        }
-        let label = chosen ?? labels.max { $0.name.node < $1.name.node }
+        // A table that names its only host has other nodes only in a column that fits better, or is called so too.
+        let hasOneHost =
+            !isLog && found.restsOnLooks && filled.contains { $0.values.count == 1 && $0.name.isPlainlyNodes }
+        let chosen = hasOneHost ? nil : found.cells ?? stated.first ?? many ?? usual
+        let label =
+            chosen ?? filled.filter { $0.values.count == 1 && $0.name.node > .none }.max { $0.name.node < $1.name.node }
         use(label.map { [$0] } ?? [])
+        var rival = hasOneHost ? found.cells?.title : found.rival
         if chosen == nil, !isLog, let targets = TargetColumns(foundIn: sample, apartFrom: taken) {
             if targets.areCertain, label?.name.node != .plain { nodes = targets.nodes }
             warnings.append(targets.warning(areUsed: nodes == targets.nodes))
@@ -112,14 +109,6 @@ struct NodeChoice {
             }
         }
         return nil
-    }
-}
-
-extension ColumnName {
-    /// What another column needs to hold the nodes, if this one has a single value.
-    fileprivate var minHintOfOthers: NodeSearch.Hint {
-        if isPlainlyNodes { return .label }
-        return node == .plain ? .numbers : .unlikely
     }
 }
 

@@ -24,19 +24,11 @@ struct NodeSearch {
         /// It is called `node` or `host`, or follows `from`.
         case stated
     }
-    /// How the series of a column compare with the undivided rows, by the weakest hint with which the column wins.
+    /// How the series of a column compare with the undivided rows.
     private enum Fit {
         case better, alike
         /// The series overlap, but show no pace.
         case open
-
-        var minHint: Hint {
-            switch self {
-            case .better: .unlikely
-            case .alike: .words
-            case .open: .label
-            }
-        }
     }
     private struct Candidate {
         let cells: TableSample.Column
@@ -45,18 +37,19 @@ struct NodeSearch {
         /// Nil if the undivided rows fit better.
         let fit: Fit?
 
-        var isAble: Bool { fit.map { hint >= $0.minHint } ?? false }
+        /// The less the times speak for a column, the more its hint must.
+        var isAble: Bool { fit == .better || fit == .alike && hint >= .words || fit == .open && hint >= .label }
     }
 
+    private let rows: [TimedRow]
     private let together: Cadence
     private var candidates: [Candidate] = []
     private var best: Candidate?
 
     /// Nil if all rows belong to one node.
     var cells: TableSample.Column? { best?.cells }
-    var hint: Hint? { best?.hint }
-    /// Whether the times alone speak for these nodes, and against the undivided rows.
-    var fitsBetter: Bool { best?.fit == .better }
+    /// Whether the undivided rows fit as well, and only the look of the values speaks for these nodes.
+    var restsOnLooks: Bool { best.map { $0.fit == .alike && $0.hint < .label } ?? false }
     /// That of the nodes, or of all rows together.
     var cadence: Cadence { best?.cadence ?? together }
 
@@ -85,6 +78,7 @@ struct NodeSearch {
     }
 
     private init(_ columns: [(TableSample.Column, Hint)], _ rows: [TimedRow], mergesCopies: Bool) {
+        self.rows = rows
         together = Cadence(rows, mergesCopies: mergesCopies)
         candidates = columns.compactMap { cells, hint -> Candidate? in
             // Most columns are measurements. A few rows show that they have no pace, which only a name can make up for.
@@ -94,7 +88,7 @@ struct NodeSearch {
                 guard glance.trials < 200 || glance.steadiness > 0.45 else { return nil }
             }
             let cadence = Cadence(rows, mergesCopies: mergesCopies) { cells.codes[$0] }
-            return Candidate(cells: cells, hint: hint, cadence: cadence, fit: fit(of: cadence, cells, hint, rows))
+            return Candidate(cells: cells, hint: hint, cadence: cadence, fit: fit(of: cadence, cells, hint))
         }
         let able = candidates.filter(\.isAble)
         let unbeaten = able.filter { candidate in
@@ -105,7 +99,7 @@ struct NodeSearch {
         }
     }
 
-    private func fit(of cadence: Cadence, _ cells: TableSample.Column, _ hint: Hint, _ rows: [TimedRow]) -> Fit? {
+    private func fit(of cadence: Cadence, _ cells: TableSample.Column, _ hint: Hint) -> Fit? {
         // Series that mostly follow each other get no benefit of the doubt.
         let isWorse = cadence.takesTurns ? together.isSteadier(than: cadence) : together.steadiness > cadence.steadiness
         if together.isRegular, isWorse, cadence.trials > 0 {
@@ -129,12 +123,29 @@ struct NodeSearch {
         let ranked = candidates.sorted { $0.cadence.steadyGaps > $1.cadence.steadyGaps }
         let other = ranked.first { other in
             guard other.isAble || other.fit == .alike else { return false }
-            return best.map { !$0.cadence.outdoes(other.cadence) && !$0.cells.divides(like: other.cells) } ?? true
+            guard let best else { return true }
+            // A reading gains steadiness if it merges the rows of several nodes as copies, but it loses steady gaps.
+            let isBeaten = best.cadence.outdoes(other.cadence) && best.cadence.steadyGaps >= other.cadence.steadyGaps
+            return !isBeaten && !best.cells.divides(like: other.cells)
         }
-        guard let best else { return (other ?? candidates.first { $0.hint >= .label })?.cells.title }
+        guard let best else { return (other ?? candidates.first { $0.hint >= .label || hasBursts($0) })?.cells.title }
         guard best.hint < .stated, together.trials >= NodePace.minHeartbeats else { return nil }
         let isClear = best.fit != .alike && best.cadence.isSteadier(than: together)
         return other?.cells.title ?? (isClear ? nil : "none")
+    }
+
+    /// Whether its values come back, and the undivided rows pause where the value changes. Nodes that send bursts in turn are
+    /// less steady than their mixture, and show only in this way.
+    private func hasBursts(_ candidate: Candidate) -> Bool {
+        guard candidate.cadence.overlaps, candidate.cadence.isRegular else { return false }
+        var burst = 0
+        var last: Int?
+        let bursts = Cadence(rows) { row in
+            if candidate.cells.codes[row] != last { burst += 1 }
+            last = candidate.cells.codes[row]
+            return burst
+        }
+        return bursts.isSteadier(than: together)
     }
 
     /// - Returns: Nil if the column cannot name nodes.

@@ -23,8 +23,6 @@ struct TableColumns {
     private let doubts: [String]
     private var joined: [UInt8] = []
 
-    private static let onlyNode: StaticString = "node"
-
     /// - Parameter sample: With at least one row.
     init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(TraceError) {
         let times = try TimeChoice(sample, options: options)
@@ -111,7 +109,7 @@ struct TableColumns {
 
     @inline(__always) private mutating func name(in fields: RecordFields) -> UnsafeRawBufferPointer {
         guard case .cells(let columns) = nodes else { return .empty }
-        guard let first = columns.first else { return Self.onlyNode.bytes }
+        guard let first = columns.first else { return ("node" as StaticString).bytes }
         guard columns.count > 1 else { return first.of(fields[first.column]) }
         joined.removeAll(keepingCapacity: true)
         for part in columns where !fields[part.column].isEmpty {
@@ -138,8 +136,13 @@ struct TableColumns {
         summary.unused = others.shown.filter { $0.column != marked }
         // Phi's own result is `ok` for every word that it does not know.
         let hasStatus = statusColumn != nil && (statusColumn != ownResult || status?.hasFailures == true)
-        let possible = isStatusGuessed ? others.possibleStatus(hasStatus: hasStatus) : nil
-        summary.unknownStatuses = outcomes?.unknown ?? status?.unknown ?? (possible?.column == marked ? nil : possible)
+        let possible =
+            isStatusGuessed ? others.possibleStatuses(hasStatus: hasStatus).filter { $0.title != marked } : []
+        let unknown = possible.first { !$0.name.isChoice }.map(TraceSummary.UnusedColumn.init)
+        summary.unknownStatuses = outcomes?.unknown ?? status?.unknown ?? unknown
         summary.remarks += doubts + time.warnings
+        summary.remarks += possible.filter(\.name.isChoice).map {
+            "the column \(quoted($0.title)) was not read as a status: if it is one, use --success-values"
+        }
     }
 }

@@ -1,3 +1,5 @@
+import PhiBasics
+
 /// What a failed check says about its node. A lost ping has no round trip, which a living node can cause too.
 enum CheckFailure { case down, lostPing }
 
@@ -25,9 +27,10 @@ struct FailureMarks {
             if cells.name.isRoundTrip { return true }
             guard cells.hasLoneNegative else { return false }
             guard cells.name.isAnonymous else { return cells.name.time == .against || cells.name.unit != nil }
+            guard let nodes else { return !cells.approachesNegative }
             // A node that has it in every row may just lack that measurement.
             let signs = cells.map { $0.isNegative ? 1 : 0 }
-            return Set(NodeChoice.joined(nodes ?? signs.map { _ in 0 }, signs)).count > Set(nodes ?? [0]).count
+            return Set(NodeChoice.joined(nodes, signs)).count > Set(nodes).count
         }.map(\.index)
     }
 
@@ -45,4 +48,12 @@ extension TableSample.Column {
     /// Whether one negative number stands among positive ones. A measurement that can be negative has several, and some near zero.
     var hasLoneNegative: Bool { values.count > 2 && negatives.count == 1 && !map(NumberStyle.wholeNumber).contains(0) }
     var negatives: [[UInt8]] { values.filter { $0.withUnsafeBytes { $0.isNegative } } }
+
+    /// Whether the readings beside its negative ones are nearer to those than to the median. A mark such as -1 comes abruptly.
+    var approachesNegative: Bool {
+        let readings = map { Double(String(decoding: $0, as: UTF8.self).replacing(",", with: ".")) }.compactMap(\.self)
+        let beside = zip(readings, readings.dropFirst()).filter { ($0 < 0) != ($1 < 0) }.map { max($0, $1) }
+        guard let farthest = beside.max(), let negative = readings.min() else { return false }
+        return farthest - negative < (readings.filter { $0 > 0 }.median ?? 0) - farthest
+    }
 }

@@ -46,7 +46,7 @@ struct StatusColumn {
         self.successValues = successValues
         if !targets.isEmpty, targets.allSatisfy({ $0.filled == 0 || $0.isBinary }) { numbers = .zeroFails }
         // A node that never answers has nothing but the mark of the others.
-        let marks = targets.filter(\.hasLoneNegative).map(\.negatives)
+        let marks = targets.filter { $0.hasLoneNegative && !$0.approachesNegative }.map(\.negatives)
         markedTargets = Set(targets.filter { $0.name.isRoundTrip || marks.contains($0.negatives) }.map(\.index))
     }
 

@@ -26,11 +26,11 @@ struct OtherColumns {
 
     var shown: [TraceSummary.UnusedColumn] { varying.prefix(3).map { .init($0) } }
 
-    /// The column that may have statuses which Phi does not know. A state lasts, while a measurement or a choice changes often.
+    /// The columns that may have statuses which Phi does not know. A state lasts, while a measurement or a choice changes often.
     ///
     /// - Parameter hasStatus: Whether another column has known ones.
-    func possibleStatus(hasStatus: Bool) -> TraceSummary.UnusedColumn? {
-        let found = varying.first { cells in
+    func possibleStatuses(hasStatus: Bool) -> [TableSample.Column] {
+        varying.filter { cells in
             guard cells.values.count <= Self.maxStatuses else { return false }
             let name = cells.name
             if name.isStatus && !name.isState || name.isSuccess || name.isFailure { return true }
@@ -46,12 +46,11 @@ struct OtherColumns {
             let unusual = nodes.count - usual
             return name.isAnonymous || unusual * 2 < usual && runs - last.count <= unusual
         }
-        return found.map { .init($0) }
     }
 }
 
 extension TraceSummary.UnusedColumn {
-    fileprivate init(_ cells: TableSample.Column) {
+    init(_ cells: TableSample.Column) {
         let counts = Dictionary(cells.codes.map { ($0 ?? -1, 1) }, uniquingKeysWith: +)
         let values = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.prefix(4).map { code, count in
             let text = code < 0 ? "" : String(decoding: cells.values[code], as: UTF8.self)

@@ -9,6 +9,8 @@ private struct VisitedLog {
     var heartbeats = 0
     let probers: Int
     let visits: Int
+    /// Whether several probers take turns so evenly that one faster prober would have the same times.
+    var looksLikeOneProber = false
 
     init(seed: UInt64) {
         var random = SplitMix64(seed: seed)
@@ -18,8 +20,10 @@ private struct VisitedLog {
         probers = .random(in: 1...3, using: &random)
         visits = [0, 12, 150, 600].shuffled(using: &random)[0]
         var lines: [(time: Int, client: String, isCheck: Bool)] = []
+        var phases: [Int] = []
         for prober in 1...probers {
             let phase = Int.random(in: 0..<interval, using: &random)
+            phases.append(phase)
             let outage = Int.random(in: 20...2 * rounds, using: &random)
             for round in 0..<rounds where !(outage..<outage + 9).contains(round) {
                 lines.append(
@@ -30,6 +34,9 @@ private struct VisitedLog {
             }
         }
         heartbeats = lines.count
+        phases.sort()
+        let gaps = zip(phases, phases.dropFirst() + [phases[0] + interval]).map { $1 - $0 }
+        looksLikeOneProber = probers > 1 && gaps.allSatisfy { abs($0 * probers - interval) * 4 <= interval }
         for _ in 0..<visits {
             lines.append(
                 (
@@ -76,8 +83,8 @@ private struct VisitedLog {
                 log.text, options: TraceOptions(nodeColumn: column.map(String.init), pattern: pattern.map(String.init)))
         }
         #expect(reading.rows.count == log.heartbeats && reading.nodes.count == log.probers, "\(reading.summary as Any)")
-        // Probers whose phases happen to be evenly spread look like one prober too.
-        #expect(reading.summary?.warnings.allSatisfy { log.probers > 1 && $0.hasSuffix("--node-column none") } == true)
+        let warnings = reading.summary?.warnings ?? []
+        #expect(warnings.allSatisfy { log.looksLikeOneProber && $0.hasSuffix("--node-column none") }, "\(warnings)")
     }
 
     @Test(arguments: ["unit:a@,seq:#", "seq:#,unit:a@", "/beat/a@/#"])
