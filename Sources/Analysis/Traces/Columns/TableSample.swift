@@ -47,10 +47,13 @@ final class TableSample {
 
         var size: Int { bytes.count + 4 * ends.count }
 
-        subscript(part: CellPart) -> ArraySlice<UInt8> {
+        /// Nil for an empty cell, as most words of a log are.
+        subscript(part: CellPart) -> ArraySlice<UInt8>? {
             let index = part.column
-            guard index < ends.count else { return [] }
-            let cell = bytes[Int(index == 0 ? 0 : ends[index - 1])..<Int(ends[index])]
+            guard index < ends.count, case let start = index == 0 ? 0 : ends[index - 1], start < ends[index] else {
+                return nil
+            }
+            let cell = bytes[Int(start)..<Int(ends[index])]
             return part == CellPart(column: index) ? cell : cell.withUnsafeBytes { ArraySlice(part.of($0)) }
         }
     }
@@ -102,7 +105,7 @@ final class TableSample {
     }
 
     func subset(_ indices: [Int]) -> TableSample { TableSample(indices.map { rows[$0] }, of: fields) }
-    func text(of part: CellPart, in row: Int) -> [UInt8] { Array(rows[row][part]) }
+    func text(of part: CellPart, in row: Int) -> [UInt8] { Array(rows[row][part] ?? []) }
 
     /// The times of rows at equal distances through the whole file. If it is sorted by node, only these show concurrent nodes.
     func spread(_ times: [Int64?]) -> [Int64?] {
@@ -151,8 +154,7 @@ final class TableSample {
         var column = Column(part: part, name: ColumnName(name), title: title, consecutive: consecutive)
         var known: [ArraySlice<UInt8>: Int] = [:]
         for row in rows {
-            let cell = row[part]
-            guard !cell.withUnsafeBytes({ $0.isMissingValue }) else {
+            guard let cell = row[part], !cell.withUnsafeBytes({ $0.isMissingValue }) else {
                 column.codes.append(nil)
                 continue
             }

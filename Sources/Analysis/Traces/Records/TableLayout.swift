@@ -83,8 +83,9 @@ struct TableLayout {
         let lines = all.filter { !$0.isComment }
         guard let (key, strength) = Self.key(of: Self.withoutRepeatedText(lines)) else {
             // A header alone, or times that cannot be read: the reader of columns names the cause.
-            guard let names = lines.first(where: { $0.cells.contains { ColumnName($0).time == .plain } }),
-                names.cells.count > 1 || separator == .none, separator != .blanks
+            guard separator != .blanks, separator == .none || lines.contains(where: { $0.cells.count > 1 }),
+                let names = lines.first(where: { $0.cells.contains { ColumnName($0).time == .plain } }),
+                names.cells.count > 1 || separator == .none
             else { return nil }
             (header, start, width) = (names.cells, names.line + 1, names.cells.count)
             regularity = Double(min(width, 2))
