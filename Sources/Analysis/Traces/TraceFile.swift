@@ -11,8 +11,8 @@ package final class TraceFile: ArrivalSource {
     }
 
     package var nodes: [String] { reader.nodes }
-    package var share: Double? { reader.share }
-    package var end: Int64? { reader.end }
+    package var share: Double? { reader.rows.share }
+    package var end: Int64? { reader.rows.end }
     package func next() throws(TraceError) -> TraceItem? {
         if let row = try reader.next() { return .arrival(row) }
         defer { isSummarized = true }

@@ -8,7 +8,7 @@ import PhiArrivals
 package struct TraceReader: ~Copyable {
     /// What messages call the file.
     private let file: String
-    private var rows: OrderedRows
+    private(set) var rows: OrderedRows
     private var counters: [NodeCounter] = []
     private var paces: [NodePace] = []
     private var queue = RowQueue()
@@ -44,9 +44,6 @@ package struct TraceReader: ~Copyable {
     /// Names of the nodes in order of their first arrivals, at least of those in the rows so far.
     package var nodes: [String] { rows.nodes }
 
-    /// The share of the rows that were read so far, 0 ... 1.
-    package var share: Double? { rows.share }
-
     /// What was read. It is complete after the last row.
     package var summary: TraceSummary {
         var summary = rows.summary
@@ -71,8 +68,6 @@ package struct TraceReader: ~Copyable {
         }
         return summary
     }
-
-    var end: Int64? { rows.end }
 
     /// Reads the next arrival.
     ///

@@ -22,17 +22,6 @@ final class ByteReader {
         return UnsafeRawBufferPointer(rebasing: buffer[piece])
     }
 
-    /// - Returns: Whether the file had that many bytes.
-    func skip(_ count: Int) throws(TraceError) -> Bool {
-        var left = count
-        while left > 0 {
-            let taken = try take(left).count
-            guard taken > 0 else { return false }
-            left -= taken
-        }
-        return true
-    }
-
     /// The first 512 bytes, or fewer if the file or its first line ends. Damage is left for the next reading to report.
     func magic() -> [UInt8] {
         func isEnough() -> Bool { unread.count >= 512 || (unread.count >= 8 && buffer[unread].contains(0x0A)) }

@@ -19,7 +19,7 @@ struct ColumnName {
 
     init(_ text: String) {
         var words: [String] = []
-        var last = Kind.other
+        var last = Kind(of: " ")
         let name = text.prefix(256).prefix { $0 != "{" }
         metric = text.last == "}" && text.contains("=") ? name : nil
         for character in metric ?? text.prefix(256) {
@@ -219,10 +219,6 @@ struct ColumnName {
 /// What a character is in a word. The search for a header asks it of many cells, and Unicode's tables are slow.
 private struct Kind {
     var isLetter = false, isNumber = false, isLowercase = false, isUppercase = false
-
-    static let other = Kind()
-
-    private init() {}
 
     init(of character: Character) {
         if let byte = character.asciiValue {

@@ -163,8 +163,7 @@ struct TimeColumn {
             let hasSuffix = !suffix.isEmpty && text.suffix(suffix.count).elementsEqual(suffix)
             let digits = hasSuffix ? UnsafeRawBufferPointer(rebasing: text.dropLast(suffix.count)) : text
             guard let number = style.parse(digits, unit.nanoseconds) else {
-                throw .odd(
-                    "the time in the column \(title) must be one number, in \(unit), found \(quoted(text))")
+                throw .odd("the time in the column \(title) must be one number, in \(unit), found \(quoted(text))")
             }
             guard let number else {
                 throw .odd(
@@ -296,12 +295,5 @@ struct TimeColumn {
                 clock.add(byte: place < zeros ? UInt8(ascii: "0") : text[place - zeros])
             }
         }
-    }
-}
-
-extension CellText {
-    fileprivate mutating func add(inTwoDigits number: UnsafeRawBufferPointer) {
-        if number.prefix(while: \.isDecimalDigit).count == 1 { add("0") }
-        add(number)
     }
 }

@@ -22,6 +22,11 @@ struct CellText {
     mutating func add(_ more: UnsafeRawBufferPointer) { for byte in more { add(byte: byte) } }
     mutating func add(_ more: StaticString) { more.withUTF8Buffer { add(UnsafeRawBufferPointer($0)) } }
 
+    mutating func add(inTwoDigits number: UnsafeRawBufferPointer) {
+        if number.prefix(while: \.isDecimalDigit).count == 1 { add("0") }
+        add(number)
+    }
+
     mutating func add(number: UInt64) {
         let start = count
         var rest = number

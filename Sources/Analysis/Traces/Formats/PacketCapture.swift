@@ -177,7 +177,8 @@ struct PacketCapture: BinaryFormat {
     }
 
     private func skip(_ count: Int, _ bytes: ByteReader) throws(TraceError) {
-        guard try bytes.skip(count) else { throw Self.torn }
+        var left = count
+        while left > 0 { left -= try take(min(left, ByteReader.maxPiece), bytes).count }
     }
 
     private static func damaged(_ what: String) -> TraceError {

@@ -45,8 +45,12 @@ struct NodeNames {
     }
 
     /// The slot that contains the name, or the free slot for it.
+    ///
+    /// `Hasher` has a new seed in each process, so no file can be crafted whose names all collide.
     private func slot(of name: UnsafeRawBufferPointer) -> Int {
-        var slot = firstSlot(for: name)
+        var hasher = Hasher()
+        hasher.combine(bytes: name)
+        var slot = hasher.finalize() & (slots.count - 1)
         while slots[slot] >= 0, !isEqual(name, slots[slot]) { slot = (slot + 1) & (slots.count - 1) }
         return slot
     }
@@ -83,18 +87,10 @@ struct NodeNames {
         }
     }
 
-    /// `Hasher` has a new seed in each process, so no file can be crafted whose names all collide.
-    private func firstSlot(for name: UnsafeRawBufferPointer) -> Int {
-        var hasher = Hasher()
-        hasher.combine(bytes: name)
-        return hasher.finalize() & (slots.count - 1)
-    }
-
     private mutating func grow() {
         slots = Array(repeating: -1, count: slots.count * 2)
         for index in names.indices {
-            var slot = bytes[starts[index]..<starts[index + 1]].withUnsafeBytes { firstSlot(for: $0) }
-            while slots[slot] >= 0 { slot = (slot + 1) & (slots.count - 1) }
+            let slot = bytes[starts[index]..<starts[index + 1]].withUnsafeBytes { self.slot(of: $0) }
             slots[slot] = index
         }
     }

@@ -38,6 +38,7 @@ struct OrderedRows {
     }
 
     var nodes: [String] { isStreamed ? intake.names.names : sortedNames }
+    /// The share of the rows that were read so far, 0 ... 1.
     var share: Double? { isStreamed ? file.share : intake.sorter.share }
     var end: Int64? { intake.end }
 
@@ -97,9 +98,7 @@ struct OrderedRows {
 
     @specialized(where Records == LineRecords<TableFormat>)
     @specialized(where Records == LineRecords<OwnFormat>)
-    private mutating func store<Records: RecordSource>(_ records: inout Records)
-        throws(TraceError)
-    {
+    private mutating func store<Records: RecordSource>(_ records: inout Records) throws(TraceError) {
         while true {
             do throws(TraceError) {
                 guard let record = try records.next() else { break }

@@ -5,6 +5,7 @@ import PhiBasics
 struct LeftOutRows {
     private(set) var counts: [DropReason: Int] = [:]
     private var kinds: [UInt64: TraceSummary.LeftOut] = [:]
+    private var masked: [UInt8] = []  // the last row without its values
     private(set) var names = NodeNames()
     private var checks: [(count: Int, first: Int64)] = []  // by the index in `names`; first: ns
 
@@ -22,7 +23,11 @@ struct LeftOutRows {
             let rare = kinds.values.map(\.rows).median ?? 0
             kinds = kinds.filter { $0.value.rows > rare }
         }
-        let key = Self.hashOfFixedWords(in: fields.line) &+ UInt64(truncatingIfNeeded: reason.hashValue)
+        masked.removeAll(keepingCapacity: true)
+        WordingReader.appendMasked(fields.line, to: &masked)
+        var hash = FNV1a()
+        for byte in masked where byte.isLetter || byte >= 0x80 { hash.append(byte) }
+        let key = hash.value &+ UInt64(truncatingIfNeeded: reason.hashValue)
         kinds[key, default: TraceSummary.LeftOut(example: fields.shownRow, reason: reason)].rows += 1
     }
 
@@ -45,18 +50,5 @@ struct LeftOutRows {
             nodes[index].failedChecks = checks.count
             if checks.first < nodes[index].firstArrival { nodes[index].failedSince = checks.first }
         }
-    }
-
-    /// Words with digits are left out.
-    private static func hashOfFixedWords(in line: UnsafeRawBufferPointer) -> UInt64 {
-        var hash = FNV1a()
-        var beforeWord = hash
-        var hasDigit = false
-        for byte in line.prefix(256) {
-            if !byte.isPartOfName, byte < 0x80 { (beforeWord, hasDigit) = (hash, false) }
-            if byte.isDecimalDigit { (hash, hasDigit) = (beforeWord, true) }
-            if !hasDigit, byte.isLetter || byte >= 0x80 { hash.append(byte) }
-        }
-        return hash.value
     }
 }

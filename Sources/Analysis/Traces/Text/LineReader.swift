@@ -34,22 +34,18 @@ struct LineReader {
     @inline(__always) mutating func next() throws(TraceError) -> UnsafeRawBufferPointer? {
         while true {
             let rest = UnsafeRawBufferPointer(rebasing: buffer[unread])
-            if let length = rest.firstIndex(ofByte: 0x0A, from: searched), length <= Self.maxLineLength {
-                unread = (unread.lowerBound + length + 1)..<unread.upperBound
-                searched = 0
-                number += 1
-                return rest.part(..<length)
-            }
-            guard isAtEnd else {
+            let end = rest.firstIndex(ofByte: 0x0A, from: searched)
+            guard isAtEnd || end ?? .max <= Self.maxLineLength else {
                 try fill()
                 continue
             }
             guard !rest.isEmpty else { return nil }
-            unread = unread.upperBound..<unread.upperBound
+            let line = rest.part(0..<(end ?? rest.count))
+            unread = unread.dropFirst(line.count + 1)
             searched = 0
             number += 1
-            isUnfinished = true
-            return rest
+            isUnfinished = end == nil
+            return line
         }
     }
 

@@ -7,7 +7,7 @@ struct LineScanner {
     /// - Returns: Whether the text comes next. If so, it is skipped.
     mutating func skip(_ text: StaticString) -> Bool {
         guard rest.starts(with: text) else { return false }
-        rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst(text.utf8CodeUnitCount))
+        drop(text.utf8CodeUnitCount)
         return true
     }
 

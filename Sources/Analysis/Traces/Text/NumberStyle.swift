@@ -10,6 +10,8 @@ enum NumberStyle: CaseIterable {
     case groupedComma
 
     private static let maxLength = 64  // bytes
+    /// They separate groups of digits. Two of them are no-break spaces.
+    private static let marks: [StaticString] = [",", ".", " ", "'", "’", "\u{A0}", "\u{202F}"]
 
     /// - Returns: Nil if the text is no number in this style.
     @inline(__always) func parse<Result>(_ text: UnsafeRawBufferPointer, _ body: (DecimalNumber) -> Result) -> Result? {
@@ -72,13 +74,7 @@ enum NumberStyle: CaseIterable {
     }
 
     private static func lengthOfMark(in text: UnsafeRawBufferPointer, at index: Int) -> Int {
-        switch text[index] {
-        case UInt8(ascii: ","), UInt8(ascii: "."), UInt8(ascii: " "), UInt8(ascii: "'"): 1
-        case 0xC2: index + 1 < text.count && text[index + 1] == 0xA0 ? 2 : 0  // no-break space
-        case 0xE2:  // narrow no-break space, or apostrophe
-            index + 2 < text.count && text[index + 1] == 0x80 && (text[index + 2] == 0xAF || text[index + 2] == 0x99)
-                ? 3 : 0
-        default: 0
-        }
+        guard !text[index].isDecimalDigit, !text[index].isLetter else { return 0 }
+        return marks.first { text.part(index...).starts(with: $0) }?.utf8CodeUnitCount ?? 0
     }
 }
