@@ -10,8 +10,8 @@ extension FuzzTarget {
         lines("log", LogLines.self, TraceSamples.log), lines("docker-log", ContainerLog.self, TraceSamples.dockerLog),
         lines("candump", CANDump.self, TraceSamples.candump),
         lines("access-log", AccessLog.self, TraceSamples.accessLog),
-        whole("json-document", JSONDocument.self, TraceSamples.jsonDocument, maxSize: 384),
-        whole("capture", PacketCapture.self, [TraceSamples.pcap, TraceSamples.pcapng], maxSize: 1024),
+        whole("json-document", JSONDocument.init, TraceSamples.jsonDocument, maxSize: 384),
+        whole("capture", PacketCapture.init, [TraceSamples.pcap, TraceSamples.pcapng], maxSize: 1024),
         FuzzTarget("trace-gzip", maxSize: 512, seeds: { [try TraceSamples.gzip()] }, parse: unpack),
     ]
 
@@ -76,10 +76,11 @@ extension FuzzTarget {
         let fields = RecordFields()
         for (index, line) in lines.enumerated() {
             fields.clear()
+            fields.number = index + 1
+            fields.mayBeTorn = index == lines.count - 1
             try line.withUnsafeBytes {
-                let line = Line(bytes: $0, ending: index == lines.count - 1 ? .endOfFile : .newline)
-                guard case .dropped(.incomplete) = try format.read(line, into: fields) else { return }
-                try require(line.ending == .endOfFile, "only the last record is incomplete")
+                guard case .dropped(.incomplete) = try format.read($0, into: fields) else { return }
+                try require(fields.mayBeTorn, "only the last record is incomplete")
             }
         }
         try format.finish()
@@ -87,14 +88,15 @@ extension FuzzTarget {
     }
 
     private static func whole<Format: BinaryFormat & SendableMetatype>(
-        _ name: String, _ kind: Format.Type, _ samples: [[UInt8]], maxSize: Int
+        _ name: String, _ recognise: @escaping @Sendable (UnsafeRawBufferPointer) -> Format?, _ samples: [[UInt8]],
+        maxSize: Int
     ) -> FuzzTarget {
         FuzzTarget("trace-\(name)", maxSize: maxSize) {
             samples
         } parse: { bytes in
-            let format = try accepted(try bytes.withUnsafeBytes { try Format(magic: $0, options: TraceOptions()) })
+            let format = try accepted(bytes.withUnsafeBytes(recognise))
             try withFile(of: bytes) { path in
-                var (records, isTorn) = (format.records(of: try ByteReader(path: path)), false)
+                var (records, isTorn) = (format.records(of: try UnpackedFile(path: path)), false)
                 while let record = try records.next() {
                     try require(!isTorn, "only the last record is incomplete")
                     if case .dropped(.incomplete) = record { isTorn = true }
@@ -106,15 +108,15 @@ extension FuzzTarget {
 
     private static func unpack(_ bytes: [UInt8]) throws {
         try withFile(of: bytes) { path in
-            let reader = try ByteReader(path: path)
-            func pass(by size: Int) -> (bytes: [UInt8], damage: Unreadable?) {
+            let reader = try UnpackedFile(path: path)
+            func pass(by size: Int) -> (bytes: [UInt8], damage: TraceError?) {
                 var (all, piece) = ([UInt8](), [UInt8](repeating: 0, count: size))
                 do {
-                    while case let count = try piece.withUnsafeMutableBytes(reader.read), count > 0 {
+                    while case let count = try piece.withUnsafeMutableBytes(reader.unpack), count > 0 {
                         all += piece[..<count]
                     }
                 } catch {
-                    return (all, error as? Unreadable)
+                    return (all, error as? TraceError)
                 }
                 return (all, nil)
             }
