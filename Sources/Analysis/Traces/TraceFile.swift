@@ -11,8 +11,8 @@ package final class TraceFile: ArrivalSource {
     }
 
     package var nodes: [String] { reader.nodes }
-    package var share: Double? { reader.share }
-    package var end: Int64? { reader.end }
+    package var share: Double? { reader.rows.share }
+    package var end: Int64? { reader.rows.end }
     package func next() throws(TraceError) -> TraceItem? {
         if let row = try reader.next() { return .arrival(row) }
         defer { isSummarized = true }
@@ -36,11 +36,5 @@ extension RecordedDelays {
                 file: path, reason: "cannot compute delays: no node in this file has two or more heartbeats")
         }
         self = recorded
-    }
-}
-
-extension TraceSummary {
-    init(file: String, _ description: FormatDescription) {
-        self.init(file: file, format: description.key, title: description.title, remarks: description.warnings)
     }
 }

@@ -2,11 +2,13 @@ import PhiArrivals
 
 /// Reads the recorded arrivals of one file, in order of arrival.
 ///
-/// A file passes through layers: bytes (`ByteReader`), text (`LineReader`), records (`RecognizedFormat`), kinds of message
+/// A file passes through layers: bytes (`UnpackedFile`), text (`LineReader`), records (`KnownFormats`), kinds of message
 /// (`HeartbeatChoice`), columns (`TableColumns`), and arrivals (`OrderedRows`, `NodeCounter`). Lost heartbeats are absent. Duplicate and out-of-order ones
 /// are returned with their numbers. Copies of a heartbeat without a number are left out.
 package struct TraceReader: ~Copyable {
-    private var rows: OrderedRows
+    /// What messages call the file.
+    private let file: String
+    private(set) var rows: OrderedRows
     private var counters: [NodeCounter] = []
     private var paces: [NodePace] = []
     private var queue = RowQueue()
@@ -28,20 +30,24 @@ package struct TraceReader: ~Copyable {
     package init(
         path: String, options: TraceOptions = TraceOptions(), presumesOrder: Bool = false, rowsInMemory: Int? = nil
     ) throws(TraceError) {
-        rows = try OrderedRows(
-            path: path, options: options, presumesOrder: presumesOrder,
-            capacity: rowsInMemory ?? RowSorter.standardCapacity)
+        let file = path == "-" ? "standard input" : path
+        let capacity = rowsInMemory ?? RowSorter.standardCapacity
+        do {
+            rows = try OrderedRows(path: path, options: options, presumesOrder: presumesOrder, capacity: capacity)
+        } catch var error {
+            error.file = file
+            throw error
+        }
+        self.file = file
     }
 
     /// Names of the nodes in order of their first arrivals, at least of those in the rows so far.
     package var nodes: [String] { rows.nodes }
 
-    /// The share of the rows that were read so far, 0 ... 1.
-    package var share: Double? { rows.share }
-
     /// What was read. It is complete after the last row.
     package var summary: TraceSummary {
         var summary = rows.summary
+        summary.file = file
         (summary.repeated, summary.restarts) = (repeated + copies, restarts)
         if repeated >= 10, repeated * 2 > summary.rows, summary.columns?.sequence != nil {
             summary.doubts.append(
@@ -62,8 +68,6 @@ package struct TraceReader: ~Copyable {
         }
         return summary
     }
-
-    var end: Int64? { rows.end }
 
     /// Reads the next arrival.
     ///
@@ -118,6 +122,7 @@ package struct TraceReader: ~Copyable {
     private mutating func read() -> RawRow? {
         guard !isAtEnd else { return nil }
         do { if let row = try rows.next() { return row } } catch { failure = error }
+        failure?.file = file
         isAtEnd = true
         return nil
     }

@@ -19,7 +19,7 @@ struct ColumnName {
 
     init(_ text: String) {
         var words: [String] = []
-        var last = Kind.other
+        var last = Kind(of: " ")
         let name = text.prefix(256).prefix { $0 != "{" }
         metric = text.last == "}" && text.contains("=") ? name : nil
         for character in metric ?? text.prefix(256) {
@@ -129,6 +129,8 @@ struct ColumnName {
     }
     /// Whether it may be the state of a device, which is alive in each of its states.
     var isState: Bool { words.last == "state" }
+    /// Whether it names a way of working or a class, as `mode` and `firmware` do, and not how well something works.
+    var isChoice: Bool { lastWord(in: Self.choices) }
     /// Whether it is the text of an entry in a log.
     var isMessage: Bool { lastWord(in: Self.messages) }
     /// Whether it is a share of lost packets.
@@ -147,7 +149,7 @@ struct ColumnName {
 
     // MARK: Words
 
-    private static func set(_ words: String) -> Set<String> { Set(words.split(separator: " ").map(String.init)) }
+    static func set(_ words: String) -> Set<String> { Set(words.split(separator: " ").map(String.init)) }
 
     static let partsOfTime = [
         "year yyyy yr", "month mon mo", "day dd", "hour hours hh hr", "minute minutes min", "second seconds sec ss",
@@ -201,6 +203,7 @@ struct ColumnName {
         "is was has last check probe ping request response packet packets http tcp icmp connection link network internet "
             + "site health status test run job scrape")
     private static let qualities = set("ok available passed error lost timeout")
+    private static let choices = set("mode modus modo profile preset program type kind category class version firmware")
     private static let messages = set("message msg log text line raw body")
     private static let explanations = set("message msg text reason description")
     private static let successes = set(
@@ -216,10 +219,6 @@ struct ColumnName {
 /// What a character is in a word. The search for a header asks it of many cells, and Unicode's tables are slow.
 private struct Kind {
     var isLetter = false, isNumber = false, isLowercase = false, isUppercase = false
-
-    static let other = Kind()
-
-    private init() {}
 
     init(of character: Character) {
         if let byte = character.asciiValue {

@@ -8,6 +8,13 @@ struct NodeChoice {
         case cells([CellPart])
         /// Each of these columns is a node, which is heard in the rows where it has a value.
         case headers([Int])
+
+        var columns: [Int] {
+            switch self {
+            case .cells(let parts): parts.map(\.column)
+            case .headers(let columns): columns
+            }
+        }
     }
 
     private(set) var nodes = Nodes.cells([])
@@ -16,7 +23,7 @@ struct NodeChoice {
     private(set) var warnings: [String] = []
     private let sample: TableSample
 
-    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
+    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions, isLog: Bool) throws(TraceError) {
         self.sample = sample
         let named = [options.sequenceColumn, options.statusColumn].compactMap { $0.flatMap(sample.index(named:)) }
         let roles = sample.fields.roles.filter { $0.key != .node }.values
@@ -65,17 +72,14 @@ struct NodeChoice {
         // Thousands of nodes have too few lines in the sample to show a pace.
         let many = columns.first { isLog && $0.values.count > 1000 && !$0.isNumeric && $0.shareOfReturns > 0.5 }
         let usual = found.cadence.isRegular ? nil : sample.fields.roles[.node].map(sample.column)
-        let labels = filled.filter { $0.values.count == 1 && $0.name.node > .none }
-        var chosen = found.cells ?? stated.first ?? many ?? usual
-        var rival = found.rival
-        // A table that names its only sender has other nodes only in a column that fits better, or is called so too.
-        if !isLog, !found.fitsBetter, let hint = found.hint, labels.contains(where: { hint < $0.name.minHintOfOthers })
-        {
-            rival = chosen?.title
-            chosen = nil
-        }
-        let label = chosen ?? labels.max { $0.name.node < $1.name.node }
+        // A table that names its only host has other nodes only in a column that fits better, or is called so too.
+        let hasOneHost =
+            !isLog && found.restsOnLooks && filled.contains { $0.values.count == 1 && $0.name.isPlainlyNodes }
+        let chosen = hasOneHost ? nil : found.cells ?? stated.first ?? many ?? usual
+        let label =
+            chosen ?? filled.filter { $0.values.count == 1 && $0.name.node > .none }.max { $0.name.node < $1.name.node }
         use(label.map { [$0] } ?? [])
+        var rival = hasOneHost ? found.cells?.title : found.rival
         if chosen == nil, !isLog, let targets = TargetColumns(foundIn: sample, apartFrom: taken) {
             if targets.areCertain, label?.name.node != .plain { nodes = targets.nodes }
             warnings.append(targets.warning(areUsed: nodes == targets.nodes))
@@ -105,14 +109,6 @@ struct NodeChoice {
             }
         }
         return nil
-    }
-}
-
-extension ColumnName {
-    /// What another column needs to hold the nodes, if this one has a single value.
-    fileprivate var minHintOfOthers: NodeSearch.Hint {
-        if isPlainlyNodes { return .label }
-        return node == .plain ? .numbers : .unlikely
     }
 }
 
@@ -148,14 +144,5 @@ extension TableSample.Column {
     /// Whether all its values are 0 or 1.
     var isBinary: Bool {
         values.count <= 4 && share { [0, 1].contains(NumberStyle.wholeNumber($0)) } == 1
-    }
-}
-
-extension UnsafeRawBufferPointer {
-    /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
-    var isAddress: Bool {
-        guard !contains(where: \.isPadding), !NumberStyle.isNumber(self) else { return false }
-        let (points, colons) = (count { $0 == UInt8(ascii: ".") }, count { $0 == UInt8(ascii: ":") })
-        return points >= (first?.isDecimalDigit == true ? 3 : 2) || colons >= 3 || has("://")
     }
 }

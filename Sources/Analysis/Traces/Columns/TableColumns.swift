@@ -23,10 +23,8 @@ struct TableColumns {
     private let doubts: [String]
     private var joined: [UInt8] = []
 
-    private static let onlyNode: StaticString = "node"
-
     /// - Parameter sample: With at least one row.
-    init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(MalformedLine) {
+    init(_ sample: TableSample, options: TraceOptions, isLog: Bool) throws(TraceError) {
         let times = try TimeChoice(sample, options: options)
         let node = try NodeChoice(sample, time: times, options: options, isLog: isLog)
         let numbers = try SequenceChoice(sample, time: times, node: node, options: options)
@@ -59,15 +57,14 @@ struct TableColumns {
 
     /// Passes the arrivals of the present row to the intake.
     @inline(__always)
-    mutating func read(_ records: borrowing some RecordSource, into intake: inout RowIntake) throws(TraceError) {
-        let fields = records.fields
+    mutating func read(_ fields: RecordFields, into intake: inout RowIntake) throws(TraceError) {
         guard !fields[time.column].isMissingValue else { return intake.drop(.noTime, fields) }
         var found = RecordedArrival(node: .empty, sequence: nil, sent: nil, arrival: 0)
         let failure: CheckFailure?
-        do throws(TimeColumn.Failure) {
+        do throws(TraceError) {
             found.arrival = try time.nanoseconds(in: fields)
             if let column = status?.column, !fields[column].isUTF8 {
-                throw .init(reason: "the status cannot be read, found \(quoted(fields[column], limit: 255))")
+                throw .odd("the status cannot be read, found \(quoted(fields[column], limit: 255))")
             }
             failure = status?.failure(in: fields) ?? marks.failure(in: fields)
             if failure == nil, let column = sent?.column, !fields[column].isMissingValue {
@@ -76,26 +73,26 @@ struct TableColumns {
             if failure == nil, let sequence, !fields[sequence].isMissingValue {
                 found.sequence = NumberStyle.wholeNumber(fields[sequence])
                 guard found.sequence != nil else {
-                    throw .init(reason: "the sequence number must be a whole number, found \(quoted(fields[sequence]))")
+                    throw .odd("the sequence number must be a whole number, found \(quoted(fields[sequence]))")
                 }
             }
         } catch {
-            return try drop(error, records, &intake)
+            throw fields.error(error.reason, isOfOneLine: error.isOfOneLine || fields.mayBeTorn)
         }
         intake.odd.noteReadable()
         found.node = name(in: fields)
-        if let failure { return try intake.drop(found, as: failure, of: records) }
+        if let failure { return try intake.drop(found, as: failure, of: fields) }
         switch nodes {
         case .cells:
             guard !found.node.isEmpty else { return intake.drop(.noNode, fields) }
-            try intake.add(found, of: records)
+            try intake.add(found, of: fields)
         case .headers(let columns):
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
                 if let failure = outcomes?.failure(ofTarget: column, in: fields) {
-                    try intake.drop(found, as: failure, of: records)
+                    try intake.drop(found, as: failure, of: fields)
                 } else {
-                    try intake.add(found, of: records)
+                    try intake.add(found, of: fields)
                 }
             }
         }
@@ -112,7 +109,7 @@ struct TableColumns {
 
     @inline(__always) private mutating func name(in fields: RecordFields) -> UnsafeRawBufferPointer {
         guard case .cells(let columns) = nodes else { return .empty }
-        guard let first = columns.first else { return Self.onlyNode.bytes }
+        guard let first = columns.first else { return ("node" as StaticString).bytes }
         guard columns.count > 1 else { return first.of(fields[first.column]) }
         joined.removeAll(keepingCapacity: true)
         for part in columns where !fields[part.column].isEmpty {
@@ -120,14 +117,6 @@ struct TableColumns {
             joined += part.of(fields[part.column])
         }
         return fields.copy(joined)
-    }
-
-    private mutating func drop(
-        _ failure: TimeColumn.Failure, _ records: borrowing some RecordSource, _ intake: inout RowIntake
-    ) throws(TraceError) {
-        let error = records.error(failure.reason)
-        if failure.isFatal, !records.mayBeTorn { throw error }
-        try intake.dropOddLine(error, of: records)
     }
 
     /// Adds the columns, and the doubts about them, after the last row.
@@ -147,17 +136,13 @@ struct TableColumns {
         summary.unused = others.shown.filter { $0.column != marked }
         // Phi's own result is `ok` for every word that it does not know.
         let hasStatus = statusColumn != nil && (statusColumn != ownResult || status?.hasFailures == true)
-        let possible = isStatusGuessed ? others.possibleStatus(hasStatus: hasStatus) : nil
-        summary.unknownStatuses = outcomes?.unknown ?? status?.unknown ?? (possible?.column == marked ? nil : possible)
+        let possible =
+            isStatusGuessed ? others.possibleStatuses(hasStatus: hasStatus).filter { $0.title != marked } : []
+        let unknown = possible.first { !$0.name.isChoice }.map(TraceSummary.UnusedColumn.init)
+        summary.unknownStatuses = outcomes?.unknown ?? status?.unknown ?? unknown
         summary.remarks += doubts + time.warnings
-    }
-}
-
-extension NodeChoice.Nodes {
-    var columns: [Int] {
-        switch self {
-        case .cells(let parts): parts.map(\.column)
-        case .headers(let columns): columns
+        summary.remarks += possible.filter(\.name.isChoice).map {
+            "the column \(quoted($0.title)) was not read as a status: if it is one, use --success-values"
         }
     }
 }

@@ -47,10 +47,13 @@ final class TableSample {
 
         var size: Int { bytes.count + 4 * ends.count }
 
-        subscript(part: CellPart) -> ArraySlice<UInt8> {
+        /// Nil for an empty cell, as most words of a log are.
+        subscript(part: CellPart) -> ArraySlice<UInt8>? {
             let index = part.column
-            guard index < ends.count else { return [] }
-            let cell = bytes[Int(index == 0 ? 0 : ends[index - 1])..<Int(ends[index])]
+            guard index < ends.count, case let start = index == 0 ? 0 : ends[index - 1], start < ends[index] else {
+                return nil
+            }
+            let cell = bytes[Int(start)..<Int(ends[index])]
             return part == CellPart(column: index) ? cell : cell.withUnsafeBytes { ArraySlice(part.of($0)) }
         }
     }
@@ -102,7 +105,7 @@ final class TableSample {
     }
 
     func subset(_ indices: [Int]) -> TableSample { TableSample(indices.map { rows[$0] }, of: fields) }
-    func text(of part: CellPart, in row: Int) -> [UInt8] { Array(rows[row][part]) }
+    func text(of part: CellPart, in row: Int) -> [UInt8] { Array(rows[row][part] ?? []) }
 
     /// The times of rows at equal distances through the whole file. If it is sorted by node, only these show concurrent nodes.
     func spread(_ times: [Int64?]) -> [Int64?] {
@@ -151,8 +154,7 @@ final class TableSample {
         var column = Column(part: part, name: ColumnName(name), title: title, consecutive: consecutive)
         var known: [ArraySlice<UInt8>: Int] = [:]
         for row in rows {
-            let cell = row[part]
-            guard !cell.withUnsafeBytes({ $0.isMissingValue }) else {
+            guard let cell = row[part], !cell.withUnsafeBytes({ $0.isMissingValue }) else {
                 column.codes.append(nil)
                 continue
             }
@@ -177,12 +179,12 @@ final class TableSample {
     /// The columns that the value of an option names: one, or several with commas between them.
     ///
     /// - Returns: None for `none`.
-    func columns(_ text: String, of option: String, atMost limit: Int = 1) throws(MalformedLine) -> [Column] {
+    func columns(_ text: String, of option: String, atMost limit: Int = 1) throws(TraceError) -> [Column] {
         if let index = index(named: text) { return [column(index)] }
         guard text != "none" else { return [] }
         let parts = text.split(separator: ",").map { index(named: String($0)) }
         guard (1...limit).contains(parts.count), !parts.contains(nil) else {
-            throw MalformedLine("\(option) \(quoted(text)) names no column: the columns are \(titles)")
+            throw TraceError("\(option) \(quoted(text)) names no column: the columns are \(titles)")
         }
         return parts.compactMap { $0.map(column) }
     }

@@ -22,6 +22,11 @@ struct CellText {
     mutating func add(_ more: UnsafeRawBufferPointer) { for byte in more { add(byte: byte) } }
     mutating func add(_ more: StaticString) { more.withUTF8Buffer { add(UnsafeRawBufferPointer($0)) } }
 
+    mutating func add(inTwoDigits number: UnsafeRawBufferPointer) {
+        if number.prefix(while: \.isDecimalDigit).count == 1 { add("0") }
+        add(number)
+    }
+
     mutating func add(number: UInt64) {
         let start = count
         var rest = number
@@ -36,16 +41,6 @@ struct CellText {
         for place in (0..<digits).reversed() {
             let digit = UInt8(number >> (4 * place) & 15)
             add(byte: digit + (digit < 10 ? 48 : inCapitals ? 55 : 87))
-        }
-    }
-}
-
-extension RecordFields {
-    /// A text that is valid until the next record is read.
-    @inline(__always) func cell(_ compose: (inout CellText) -> Void) -> UnsafeRawBufferPointer {
-        CellText.with {
-            compose(&$0)
-            return copy($0.text)
         }
     }
 }

@@ -1,3 +1,5 @@
+import PhiArrivals
+
 /// One JSON object on each line, as from `journalctl -o json`, Docker, or a structured log.
 struct JSONLines: LineFormat {
     private var journal: JournalColumns?
@@ -5,7 +7,7 @@ struct JSONLines: LineFormat {
     private var messageKey: [UInt8]?
 
     var description: FormatDescription {
-        FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true, mayHaveKinds: true)
+        FormatDescription(key: "json_lines", title: "JSON Lines", mayHaveKinds: true)
     }
 
     /// How to convert a document that begins with these bytes.
@@ -18,7 +20,7 @@ struct JSONLines: LineFormat {
             + "jq -c '.data.result[] | .metric as $m | .values[] | {time: .[0], node: $m.instance, ($m.__name__ // \"value\"): .[1]}' FILE"
     }
 
-    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+    init?(head: TraceHead, options: TraceOptions) throws(TraceError) {
         let fields = RecordFields()
         let lines = head.meanings { line in
             fields.clear()
@@ -33,7 +35,7 @@ struct JSONLines: LineFormat {
         if lines.count == 1
             ? lines[0].hasList : lines.first?.opens == true && !lines[0].isObject && count * 2 < lines.count
         {
-            throw MalformedLine(
+            throw TraceError(
                 "the file is JSON, but not JSON Lines: \(Self.advice(for: Array(head.lines.prefix(8).joined())))")
         }
         guard count > 0, count * 2 >= lines.count else { return nil }
@@ -59,12 +61,12 @@ struct JSONLines: LineFormat {
     /// `journalctl -o json-seq` puts a record separator before each object.
     static func stripped(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer { line.stripped(of: " \t\u{1E}") }
 
-    func read(_ line: Line, into fields: RecordFields) -> Record {
-        let text = Self.stripped(line.bytes)
+    func read(_ line: UnsafeRawBufferPointer, into fields: RecordFields) -> Record {
+        let text = Self.stripped(line)
         guard text.starts(with: "{") else { return text.stripped(of: "[],").isRemark ? .nothing : .dropped(.otherKind) }
         journal?.begin(fields)
         guard JSONObject.read(text, into: fields) else {
-            return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable)
+            return .dropped(fields.mayBeTorn ? .incomplete : .unreadable)
         }
         journal?.finish(fields)
         if fields.sentences.isEmpty, let column = messageKey?.withUnsafeBytes({ fields.column(named: $0) }) {
@@ -92,14 +94,11 @@ struct JournalColumns {
         guard objects.contains(where: { $0.contains("\"\(Self.time)\"".utf8) }) else { return nil }
     }
 
-    private static func add(_ names: [String], to fields: RecordFields) {
-        for var name in names { name.withUTF8 { _ = fields.column(named: UnsafeRawBufferPointer($0)) } }
-    }
-
     /// Before an entry is read.
     func begin(_ fields: RecordFields) {
         guard fields.names.isEmpty else { return }
-        Self.add([Self.time, "_HOSTNAME"] + Self.misleading + ["MESSAGE"], to: fields)
+        let names = [Self.time, "_HOSTNAME"] + Self.misleading + ["MESSAGE"]
+        for name in names { _ = Array(name.utf8).withUnsafeBytes(fields.column(named:)) }
         fields.assign(.time, to: 0, unit: .microseconds)
         fields.assign(.node, to: 1)
     }

@@ -26,6 +26,12 @@ final class RecordFields {
     private(set) var statedNodes: Int?
     /// The text of the present record; empty if the file is no text.
     var line = UnsafeRawBufferPointer.empty
+    /// The number of the present line or record; the first is 1.
+    var number = 0
+    /// Whether the present record may lack its end, as when its writer is stopped.
+    var mayBeTorn = false
+    /// False in a binary file, whose errors name a record.
+    var hasLines = true
 
     private static let namesOfSentences: Set<Substring> = ["msg", "message", "event", "log", "prefix"]
     private static let namesOfLevels: Set<Substring> = ["level", "lvl", "levelname", "loglevel", "severity"]
@@ -67,6 +73,14 @@ final class RecordFields {
         return names.count - 1
     }
 
+    /// Gives a new file these columns, which are numbered from 0. The first has the times.
+    @inline(__always) func begin(with columns: [String], node: Int? = nil, unit: TimeUnit? = nil) {
+        guard names.isEmpty else { return }
+        for name in columns { addColumn(name) }
+        assign(.time, to: 0, unit: unit)
+        if let node { assign(.node, to: node) }
+    }
+
     /// Says what a column means. Only an option overrides that.
     func assign(_ role: ColumnRole, to column: Int, unit: TimeUnit? = nil) {
         roles[role] = column
@@ -81,6 +95,13 @@ final class RecordFields {
     func state(isFailure: Bool) {
         if result == nil { result = addColumn("result") }
         if let result { self[result] = (isFailure ? "failed" : "ok" as StaticString).bytes }
+    }
+
+    /// An error at the present record.
+    func error(_ reason: String, isOfOneLine: Bool = false) -> TraceError {
+        guard hasLines else { return TraceError("record \(number): \(reason)", isOfOneLine: isOfOneLine) }
+        let torn = mayBeTorn ? "the last line has no line end, so it may be incomplete: " : ""
+        return TraceError(torn + reason, line: number, isOfOneLine: isOfOneLine)
     }
 
     /// The present record for people: its line, or else its cells.
@@ -117,6 +138,14 @@ final class RecordFields {
         return UnsafeRawBufferPointer(rebasing: copies[start..<end])
     }
 
+    /// A text that is valid until the next record is read.
+    @inline(__always) func cell(_ compose: (inout CellText) -> Void) -> UnsafeRawBufferPointer {
+        CellText.with {
+            compose(&$0)
+            return copy($0.text)
+        }
+    }
+
     /// Empties all cells. The reader does that before each record.
     @inline(__always) func clear() {
         filled = 0
@@ -126,7 +155,3 @@ final class RecordFields {
 
 /// What a column can mean.
 enum ColumnRole: Hashable { case time, node, sequence, sent, status }
-
-extension UnsafeRawBufferPointer {
-    static var empty: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
-}

@@ -10,6 +10,8 @@ enum NumberStyle: CaseIterable {
     case groupedComma
 
     private static let maxLength = 64  // bytes
+    /// They separate groups of digits. Two of them are no-break spaces.
+    private static let marks: [StaticString] = [",", ".", " ", "'", "’", "\u{A0}", "\u{202F}"]
 
     /// - Returns: Nil if the text is no number in this style.
     @inline(__always) func parse<Result>(_ text: UnsafeRawBufferPointer, _ body: (DecimalNumber) -> Result) -> Result? {
@@ -23,6 +25,19 @@ enum NumberStyle: CaseIterable {
 
     static func isNumber(_ text: UnsafeRawBufferPointer) -> Bool {
         allCases.contains { $0.parse(text) { _ in } != nil }
+    }
+
+    /// A whole number in any style: `7`, `7.0`, `7,0`, or `1,500`.
+    @inline(__always) static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
+        PhiTraces.wholeNumber(text) ?? unusualWholeNumber(text)
+    }
+
+    /// Where two styles fit, the mark separates groups: `1,000` and `1.000` are a thousand.
+    private static func unusualWholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
+        let withPoint = groupedPoint.parse(text, \.exactlyWhole).flatMap(\.self)
+        let withComma = groupedComma.parse(text, \.exactlyWhole).flatMap(\.self)
+        guard let withPoint, let withComma else { return withPoint ?? withComma }
+        return withPoint.magnitude > withComma.magnitude ? withPoint : withComma
     }
 
     /// Writes the text with a point, and without marks between groups.
@@ -59,28 +74,7 @@ enum NumberStyle: CaseIterable {
     }
 
     private static func lengthOfMark(in text: UnsafeRawBufferPointer, at index: Int) -> Int {
-        switch text[index] {
-        case UInt8(ascii: ","), UInt8(ascii: "."), UInt8(ascii: " "), UInt8(ascii: "'"): 1
-        case 0xC2: index + 1 < text.count && text[index + 1] == 0xA0 ? 2 : 0  // no-break space
-        case 0xE2:  // narrow no-break space, or apostrophe
-            index + 2 < text.count && text[index + 1] == 0x80 && (text[index + 2] == 0xAF || text[index + 2] == 0x99)
-                ? 3 : 0
-        default: 0
-        }
-    }
-}
-
-extension NumberStyle {
-    /// A whole number in any style: `7`, `7.0`, `7,0`, or `1,500`.
-    @inline(__always) static func wholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
-        PhiTraces.wholeNumber(text) ?? unusualWholeNumber(text)
-    }
-
-    /// Where two styles fit, the mark separates groups: `1,000` and `1.000` are a thousand.
-    private static func unusualWholeNumber(_ text: UnsafeRawBufferPointer) -> Int64? {
-        let withPoint = groupedPoint.parse(text, \.exactlyWhole).flatMap(\.self)
-        let withComma = groupedComma.parse(text, \.exactlyWhole).flatMap(\.self)
-        guard let withPoint, let withComma else { return withPoint ?? withComma }
-        return withPoint.magnitude > withComma.magnitude ? withPoint : withComma
+        guard !text[index].isDecimalDigit, !text[index].isLetter else { return 0 }
+        return marks.first { text.part(index...).starts(with: $0) }?.utf8CodeUnitCount ?? 0
     }
 }
