@@ -109,7 +109,7 @@ struct Alert: Sendable {
         if let nodes {
             for node in nodes where !view.nodes.contains(node) { noteDeparture(of: node, departures[node]) }
         }
-        if nodes == nil { recallKnowledge(from: view) }
+        if nodes == nil { recallKnowledge(from: view, at: now) }
         if !isSame || view.severity != record.severity {
             if record.wasSent {
                 incident.advanceRevision()
@@ -138,8 +138,10 @@ struct Alert: Sendable {
     }
 
     /// A record does not list its nodes. If they are still the same, it says whether the receiver was told of all of them.
-    private mutating func recallKnowledge(from view: AlertView) {
+    private mutating func recallKnowledge(from view: AlertView, at now: Instant) {
         guard record.wasSent else { return }
+        // If each start began the delay of news anew, a detector that keeps restarting would never send them.
+        if record.hasNews { endDelay(at: now) }
         let isSame = record.digest.map { $0 == view.digest } ?? (view.incident.count <= record.acknowledged?.count ?? 0)
         let isTold = isSame && !record.hasNews && record.acknowledged?.phase == .firing
         // Version 0.3 did not keep the severity.
@@ -238,6 +240,10 @@ struct Alert: Sendable {
         record.incident.advanceRevision()
         record.hasNews = true
         told = nil
+        endDelay(at: now)
+    }
+
+    private mutating func endDelay(at now: Instant) {
         newsAt = now - IncidentTiming.changeDelay
         changedAt = newsAt
     }

@@ -7,7 +7,7 @@ import PhiIncidents
 /// Four rules decide when a message is due:
 ///
 /// 1. The beginning of an alert, its silence, and its end are due at once.
-/// 2. A node that the receiver has not been told of is news, and so is a worse state. News is due after `changeDelay`.
+/// 2. A node that the receiver has not been told of is news, and so is a worse state. News is due after `changeDelay`, or after a restart.
 /// 3. An alert whose nodes have gone to another alert ends only after the receiver has been told of them there.
 /// 4. The last message about a subject says what is true now. If the end of an earlier incident had to come late, the alert that is
 ///    firing is sent again.

@@ -99,6 +99,27 @@ import Testing
         #expect(site.pages == [:])
     }
 
+    @Test(arguments: historySeeds(10, quickly: 2), [false, true])
+    func `for a job that is missed while no run lasts long enough to judge it`(seed: UInt64, isMissed: Bool) throws {
+        let site = try Site(seed: seed)
+        site.service.send(Ping(.alive, of: site.node, interval: 60_000_000_000, reason: nil))
+        site.pass(.seconds(1))
+        let end = site.service.now + .seconds(isMissed ? 300 : 50)
+        while site.service.now < end {
+            try site.restart(after: site.time(0...3))
+            site.pass(site.time(1...4))
+        }
+        #expect(site.pages.isEmpty != isMissed)
+    }
+
+    @Test(arguments: [1, 2, 5]) func `for a node that joins an open alert`(upSeconds: Int) throws {
+        let loop = Fault(part: .detector, kind: .crash, start: 145, down: 2, up: upSeconds, times: 40)
+        let deaths = [(0, 100), (1, 100), (2, 100), (3, 125)].map { Fault(part: .node($0), kind: .crash, start: $1) }
+        let world = try StoryWorld(Story(faults: deaths + [loop]))
+        _ = try world.play(until: 180)
+        #expect(world.messages.contains { $0.message.incident.nodes.contains("web/n4") })
+    }
+
     @Test(arguments: historySeeds(40, quickly: 4)) func `for a job that fails after its pause`(seed: UInt64) throws {
         let site = try Site(seed: seed)
         func run(_ report: Ping.Report) {

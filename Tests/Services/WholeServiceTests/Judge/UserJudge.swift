@@ -223,7 +223,8 @@ struct UserJudge {
     }
 
     private mutating func noteAbsence(of node: Int, _ truth: Truth, at second: Int) {
-        let isSilence = [.hang, .cut].contains(truth.own[node] ?? truth.ofCarriers[node]) || Cast.ways[node] == .probed
+        // Whatever befalls its carrier, the node itself only falls silent.
+        let isSilence = [.hang, .cut, nil].contains(truth.own[node]) || Cast.ways[node] == .probed
         let isHeld = !isViewLive && lastDetectorTrouble < second - Self.patience
         if !isSilence || !records[node].isMember || isHeld { records[node].isOnlySlow = false }
         var absences = records[node].lastAbsences

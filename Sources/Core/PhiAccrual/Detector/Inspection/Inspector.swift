@@ -62,14 +62,12 @@ package struct Inspector {
     }
 
     /// The first slot from this one on whose node was restored, and has been neither heard nor suspected since; nil if there is none.
-    /// Jobs and paused nodes are not awaited. Neither is a node with a longer timeout than `limit`, unless that timeout has passed.
+    /// A paused node is not awaited. Neither is one with a longer timeout than `limit`, unless that timeout has passed.
     package func firstAwaitedSlot(from cursor: Int, limit: Duration, at now: Instant) -> Int? {
         nodes.slots.dropFirst(cursor).first { slot in
             guard nodes.isInUse(slot), let restart = clocks[slot].restart else { return false }
             let node = nodes[slot]
-            guard node.state.isWatched, !node.state.isSuspectedAnywhere, !node.isJob, !node.isPaused else {
-                return false
-            }
+            guard node.state.isWatched, !node.state.isSuspectedAnywhere, !node.isPaused else { return false }
             return .nanoseconds(nodes.timeout(slot, 0) ?? .max) <= max(limit, now - restart.lastHeard)
         }
     }
