@@ -1,0 +1,1 @@
+"""What each interface of Phi costs at two sizes: `tools/bench --interfaces`."""
