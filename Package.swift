@@ -363,7 +363,8 @@ let tests: [Target] = [
     .tests(
         .services, "HeartbeatRelayTests",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiReceivingService",
+            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiPlatform",
+            "PhiReceivingService",
             "PhiTestSupport", "PhiZeroMQ", .logging,
         ]),
     // Other tests import it for its `SimulatedService`.

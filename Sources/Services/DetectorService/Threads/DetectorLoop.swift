@@ -22,6 +22,7 @@ struct DetectorLoop: ~Copyable {
     private let source: LocalSource?
     private let queueReader: SystemQueueReader
     private var loop: EventLoop
+    private let readerRests: ReaderRests?
     private let requestSlot: Int
     private let pingSlot: Int
     private let callSlot: Int
@@ -59,6 +60,7 @@ struct DetectorLoop: ~Copyable {
         sockets.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.loop = loop
+        readerRests = links.clocks.monotonic.isOfSystem ? ReaderRests(of: context) : nil
         self.detection = detection
         self.sockets = sockets
         self.recording = recording
@@ -76,7 +78,8 @@ struct DetectorLoop: ~Copyable {
         defer { recording.finish(&detection.fleet) }
         while true {
             let wakeUp = detection.sleep(otherWork: hosts.due)
-            try loop.wait(until: wakeUp, restingUntil: detection.restEnd)
+            if let rest = detection.rest { readerRests?.follow(ReaderRests.Schedule(following: rest, wakeUp: wakeUp)) }
+            try loop.wait(until: wakeUp, restingUntil: detection.rest?.upperBound)
             detection.wake(sourceProgress: source?.progress.instant)
             if loop.isStopped { return carryOut(detection.stop()) }
             if mustReset || !sockets.isBound { renewSocket() }
@@ -94,6 +97,7 @@ struct DetectorLoop: ~Copyable {
     private mutating func receive() throws(ZeroMQError) -> Detection.Drain {
         let isDeciding = detection.beginReceiving(callsReadUntil: links.calls.readUntil)
         var drain = Detection.Drain()
+        if isDeciding, let unread = readerRests?.end() { drain.unread.append(unread) }
         for descriptor in detection.largestConnections {
             guard let positions = queueReader.unreadBytes(descriptor) else { continue }
             drain.unread.append(UnreadBytes(connection: descriptor, positions: positions))
