@@ -38,7 +38,7 @@ class Site:
         self.run, self.table, self.size, self.unit = run, table, size, unit
         self.configure()
         self.detector = HTTPDetector(run, "--config=phi.yaml", "--state=state")
-        self.sender = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
+        self.sender: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
         self.sender.linger, self.sender.sndhwm = 0, 0
         self.sender.connect(self.detector.at["heartbeats"])
         self.sender.recv()
@@ -83,7 +83,7 @@ class Site:
         """Sends each path with its body, one after the other on one connection."""
         with contextlib.closing(http.client.HTTPConnection(self.detector.address, timeout=120)) as connection:
             for path, body in requests:
-                connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"} if body else {})
+                connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"} if body else {})
                 response = connection.getresponse()
                 answer = response.read()
                 if response.status != 200:
