@@ -175,8 +175,9 @@ package struct AlertClock: Hashable, Sendable {
     /// When the suspicion has lasted long enough to be worth an alert.
     package func lasted(_ rules: AlertRules) -> Wait {
         var due = Wait(until: began + rules.wait, rules.isStated ? .stated : .usual)
-        if let down = downInLoop(rules), down < due.until { due = Wait(until: down, .loop) }
         due.extend(to: nextChance.map { $0 + AlertWaits.usual }, .nextChance)
+        // In a loop, a repair follows each absence, so it would excuse them all.
+        if let down = downInLoop(rules), down < due.until { due = Wait(until: down, .loop) }
         return due
     }
 
@@ -229,7 +230,7 @@ package struct AlertClock: Hashable, Sendable {
 
     private func provesLoop(_ rules: AlertRules) -> Bool {
         guard let backAt, let down = downInLoop(rules) else { return false }
-        return backAt >= max(down, lasted(rules).until)
+        return backAt >= down
     }
 
     package var hasRestarted: Bool { restartedAt != nil }

@@ -12,6 +12,8 @@ import Testing
         [Fault(part: .node(13), kind: .crash, start: 100, down: 3, up: 1, times: 170)],
         [Fault(part: .group("db"), kind: .hang, start: 100, down: 12, up: 8, times: 35)],
         [Fault(part: .relay, kind: .crash, start: 100, down: 13, up: 3, times: 44)],
+        // Each hold ends a moment before the relay is back.
+        [Fault(part: .relay, kind: .stop, start: 100, down: 33, up: 2, times: 20)],
         [Fault(part: .group("db"), kind: .stop, start: 100)],
         [Fault(part: .prober, kind: .stop, start: 100)],
     ]
