@@ -130,12 +130,21 @@ final class StoryWorld {
         guard trouble != former else { return }
         service.isFrozen = trouble == .hang
         switch trouble {
-        case .crash: service.crash()
+        case .crash:
+            service.crash()
+            loseQueuedPings()
         case .stop, .finish: service.stop()
         case .hang, .cut, nil:
             if former == .crash { service.kill() }
             try service.start()
             service.isFrozen = trouble == .hang
+        }
+    }
+
+    private func loseQueuedPings() {
+        for (index, unsent) in unsentPings where unsent.ping == nil {
+            judge.noteReport(of: index, isDelivered: acknowledged.jobs.withLock { $0.contains(index) })
+            unsentPings[index] = nil
         }
     }
 
