@@ -5,6 +5,7 @@ import json
 import signal
 import sys
 import time
+import zlib
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -32,12 +33,12 @@ def names(count: int) -> list[str]:
 
 
 class Site:
-    """A detector with the default settings. Its nodes have labels, and send so rarely that it is idle between two measurements."""
+    """A detector that admits new nodes at any rate. Its nodes have labels, and send so rarely that it is idle between two measurements."""
 
     def __init__(self, run: Workspace, table: Table, size: int, unit: str) -> None:
         self.run, self.table, self.size, self.unit = run, table, size, unit
         self.configure()
-        self.detector = HTTPDetector(run, "--config=phi.yaml", "--state=state")
+        self.detector = HTTPDetector(run, "--config=phi.yaml", "--state=state", tokens={"operator": "pause"})
         self.sender: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
         self.sender.linger, self.sender.sndhwm = 0, 0
         self.sender.connect(self.detector.at["heartbeats"])
@@ -45,12 +46,13 @@ class Site:
         self.sequence = 0
 
     def configure(self, **keys: Any) -> None:
-        (self.run.folder / "phi.yaml").write_text(json.dumps(keys))
+        (self.run.folder / "phi.yaml").write_text(json.dumps({"limits": {"new_nodes": "off"}, **keys}))
 
     def send(self, nodes: Sequence[str], flags: int = 0) -> None:
         self.sequence += 1
-        for number, name in enumerate(nodes):
-            labels = json.dumps({"host": f"machine-{number // 8}", "zone": "abc"[number % 3]}).encode()
+        for name in nodes:
+            machine = zlib.crc32(name.encode()) % (self.size // 8 + 1)
+            labels = json.dumps({"host": f"machine-{machine}", "zone": "abc"[machine % 3]}).encode()
             self.sender.send(heartbeat(name, self.sequence, flags=flags, labels=labels))
 
     def admit(self, nodes: Sequence[str]) -> None:
@@ -83,7 +85,7 @@ class Site:
         """Sends each path with its body, one after the other on one connection."""
         with contextlib.closing(http.client.HTTPConnection(self.detector.address, timeout=120)) as connection:
             for path, body in requests:
-                connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"} if body else {})
+                connection.request(method, path, json.dumps(body) if body else None, self.detector.headers(body and "operator"))
                 response = connection.getresponse()
                 answer = response.read()
                 if response.status != 200:
@@ -119,7 +121,7 @@ def fleet(run: Workspace, table: Table, size: int) -> None:
         site.python(MEMBERS, site.detector.at["control"])
     with site.row("a tenth of the nodes fail, and alert"):
         site.send(nodes[::10], FAILURE)
-        until("an incident", lambda: site.detector.get("incidents")["incidents"], site.detector.program)
+        until("an incident", lambda: site.detector.get("incidents")["open"], site.detector.program)
     site.command("status", name="phi status, after those failures")
     site.command("incidents", name="phi incidents, after those failures")
     site.command("forget", "--state=suspected")
@@ -157,11 +159,11 @@ def listeners(run: Workspace, table: Table, size: int) -> None:
     nodes = names(400)
     site.admit(nodes)
     for part, (name, query) in enumerate({"events": "", "members": "view=members"}.items()):
-        streams = [iter(Listener(site.detector, query)) for _ in range(size)]
+        streams = [Listener(site.detector, query).response for _ in range(size)]
         for stream in streams:
-            next(kind for kind, _ in stream if kind == "live")
+            next(line for line in stream if line == b"event: live\n" or b'"live"' in line)
         with site.row(f"200 goodbyes to listeners of {name}"):
             site.send(nodes[part::2], GOODBYE)
-            last = nodes[part::2][-1].partition("/")[2]
+            last = nodes[part::2][-1].partition("/")[2].encode()
             for stream in streams:
-                next(data for _, data in stream if last in json.dumps(data))
+                next(line for line in stream if last in line)
