@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct `The reader of heartbeats` {
     /// A connection that has shaken hands with a socket of the reader. Each write is in the system's queue when it returns.
-    private struct Link: ~Copyable {
+    private final class Link {
         let context: Context
         let rests: ReaderRests
         let receiver: Socket
@@ -16,11 +16,11 @@ import Testing
 
         init() throws {
             let context = try ReaderRests.makeContext()
-            let rests = try #require(ReaderRests(of: context))
-            let receiver = try Socket.heartbeatReceiver(.pull, in: context)
-            let port = try #require(try receiver.bind(to: "tcp://127.0.0.1:*").port)
-            (self.context, self.rests) = (context, rests)
-            self.receiver = receiver
+            self.context = context
+            rests = try #require(ReaderRests(of: context))
+            receiver = try Socket.heartbeatReceiver(.pull, in: context)
+            let endpoint = try receiver.bind(to: "tcp://127.0.0.1:*")
+            let port = try #require(endpoint.port)
             var address = sockaddr_in()
             address.sin_family = sa_family_t(AF_INET)
             address.sin_port = UInt16(port).bigEndian
