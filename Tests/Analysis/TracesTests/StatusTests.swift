@@ -98,6 +98,22 @@ import Testing
         #expect(MadeTable(nil, Beat.ofOneNode) { "\($0.iso),\(reading($0))" }.read().rows.count == heartbeats)
     }
 
+    @Test func `is an abrupt mark also if the round trips are longer at other times`() {
+        let table = MadeTable(nil, Beat.ofOneNode) { beat in
+            let roundTrip = "\(beat.number < 15 ? 11 : 42).\(beat.number % 7)"
+            return "\(beat.iso),\((8...9).contains(beat.number) ? "-1" : roundTrip)"
+        }
+        #expect(table.read().rows.count == 38)
+    }
+
+    @Test(arguments: [("status_type", "Rodando", "Parado"), ("response", "2xx", "5xx")])
+    func `is unknown if a lasting word replaces the usual one`(name: String, usual: String, other: String) {
+        let table = MadeTable("time,\(name)", Beat.ofOneNode) {
+            "\($0.iso),\((20...27).contains($0.number) ? other : usual)"
+        }
+        #expect(table.read().summary?.unknownStatuses?.column == name)
+    }
+
     @Test(arguments: ["mode", "Power Mode", "profile", "firmware"], [("auto", "manual"), ("1", "0")])
     func `is not unknown because of a column that names a choice`(name: String, values: (String, String)) {
         let reading = Self.table(name, values.0, values.1).read()

@@ -129,7 +129,7 @@ struct ColumnName {
     }
     /// Whether it may be the state of a device, which is alive in each of its states.
     var isState: Bool { words.last == "state" }
-    /// Whether it names a way of working or a class, as `mode` and `firmware` do, and not how well something works.
+    /// Whether it names a way of working, as `mode` and `firmware` do, and not how well something works.
     var isChoice: Bool { lastWord(in: Self.choices) }
     /// Whether it is the text of an entry in a log.
     var isMessage: Bool { lastWord(in: Self.messages) }
@@ -203,7 +203,7 @@ struct ColumnName {
         "is was has last check probe ping request response packet packets http tcp icmp connection link network internet "
             + "site health status test run job scrape")
     private static let qualities = set("ok available passed error lost timeout")
-    private static let choices = set("mode modus modo profile preset program type kind category class version firmware")
+    private static let choices = set("mode modus modo profile preset program version firmware")
     private static let messages = set("message msg log text line raw body")
     private static let explanations = set("message msg text reason description")
     private static let successes = set(

@@ -38,7 +38,7 @@ struct NodeSearch {
         let fit: Fit?
 
         /// The less the times speak for a column, the more its hint must.
-        var isAble: Bool { fit == .better || fit == .alike && hint >= .words || fit == .open && hint >= .label }
+        var isAble: Bool { fit == .better || (fit == .alike && hint >= .words) || (fit == .open && hint >= .label) }
     }
 
     private let rows: [TimedRow]

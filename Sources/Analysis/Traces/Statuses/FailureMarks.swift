@@ -49,11 +49,13 @@ extension TableSample.Column {
     var hasLoneNegative: Bool { values.count > 2 && negatives.count == 1 && !map(NumberStyle.wholeNumber).contains(0) }
     var negatives: [[UInt8]] { values.filter { $0.withUnsafeBytes { $0.isNegative } } }
 
-    /// Whether the readings beside its negative ones are nearer to those than to the median. A mark such as -1 comes abruptly.
+    /// Whether its readings reach the negative one in their usual steps, and from below the median. A mark such as -1 comes abruptly.
     var approachesNegative: Bool {
         let readings = map { Double(String(decoding: $0, as: UTF8.self).replacing(",", with: ".")) }.compactMap(\.self)
-        let beside = zip(readings, readings.dropFirst()).filter { ($0 < 0) != ($1 < 0) }.map { max($0, $1) }
+        let pairs = zip(readings, readings.dropFirst())
+        let usualStep = pairs.filter { $0 > 0 && $1 > 0 }.map { abs($0 - $1) }.median ?? 0
+        let beside = pairs.filter { ($0 < 0) != ($1 < 0) }.map { max($0, $1) }
         guard let farthest = beside.max(), let negative = readings.min() else { return false }
-        return farthest - negative < (readings.filter { $0 > 0 }.median ?? 0) - farthest
+        return farthest - negative < min(3 * usualStep, (readings.filter { $0 > 0 }.median ?? 0) - farthest)
     }
 }

@@ -38,13 +38,12 @@ struct OtherColumns {
             let runs = zip(nodes, cells.codes).count { last.updateValue($1, forKey: $0) != $1 }
             guard !hasStatus, runs * 3 < nodes.count else { return false }
             if cells.isBinary || cells.share(where: StatusWords.isAnswer) > 0 { return true }
-            guard name.node < .weak, cells.share(where: { $0.contains(where: \.isDecimalDigit) }) == 0 else {
-                return false
-            }
+            guard name.node < .weak, !cells.isNumeric else { return false }
+            if name.isAnonymous, cells.share(where: { $0.contains(where: \.isDecimalDigit) }) == 0 { return true }
             // A header may name any state. It is like a status if one word is usual, and the others last for several rows.
             let usual = cells.values.indices.map { code in cells.codes.count { $0 == code } }.max() ?? 0
             let unusual = nodes.count - usual
-            return name.isAnonymous || unusual * 2 < usual && runs - last.count <= unusual
+            return unusual * 2 < usual && runs - last.count <= unusual
         }
     }
 }

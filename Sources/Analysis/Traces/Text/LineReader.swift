@@ -35,7 +35,7 @@ struct LineReader {
         while true {
             let rest = UnsafeRawBufferPointer(rebasing: buffer[unread])
             let end = rest.firstIndex(ofByte: 0x0A, from: searched)
-            guard isAtEnd || end ?? .max <= Self.maxLineLength else {
+            guard isAtEnd || (end ?? .max) <= Self.maxLineLength else {
                 try fill()
                 continue
             }
