@@ -31,7 +31,12 @@ import Testing
             try #require(result == 0)
             let start: [UInt8] = [0xFF, 0, 0, 0, 0, 0, 0, 0, 0, 0x7F, 3, 0] + Array("NULL".utf8)
             let ready = Array("\u{5}READY\u{B}Socket-Type\0\0\0\u{4}PUSH".utf8)
-            write(start + [UInt8](repeating: 0, count: 64 - start.count) + [4, UInt8(ready.count)] + ready)
+            write(start + [UInt8](repeating: 0, count: 64 - start.count))
+            // libzmq refuses a frame until it has sent its own greeting and command, which are as long as these.
+            var answer = [UInt8](repeating: 0, count: 64 + 2 + ready.count)
+            let count = recv(descriptor, &answer, answer.count, Int32(MSG_WAITALL))
+            try #require(count == answer.count)
+            write([4, UInt8(ready.count)] + ready)
             send(frames: 1)
             try receive(frames: 1)
         }

@@ -11,10 +11,12 @@
 #include <unistd.h>
 
 enum { SECOND = 1000000000 };
+// Work that is left after so many rounds comes from a steady load, which must not hold up the deadlines.
+enum { MAX_ROUNDS_AFTER_REST = 16 };
 
 struct reader {
     _Atomic int64_t reading, period, end;
-    // Odd from the start of a rest until the round after it has ended.
+    // Odd from the start of a rest until the reader has caught up with it.
     _Atomic uint32_t phase;
     // The reader sleeps on this word.
     _Atomic uint32_t withdrawals;
@@ -54,14 +56,13 @@ static struct reader *reader_of_this_thread(void) {
     return reader;
 }
 
-// Returns whether it has rested.
-static bool rest(struct reader *reader) {
+static void rest(struct reader *reader) {
     uint32_t withdrawals = reader->withdrawals;
     int64_t period = reader->period, end = reader->end;
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     int64_t now = time.tv_sec * (int64_t)SECOND + time.tv_nsec;
-    if (now >= end || period <= 0) return false;
+    if (now >= end || period <= 0) return;
     // The round that has just ended stands in for a reading that is very near.
     int64_t earliest = now + period / 4;
     int64_t next = earliest + ((reader->reading - earliest) % period + period) % period;
@@ -69,15 +70,19 @@ static bool rest(struct reader *reader) {
     time = (struct timespec){next / SECOND, next % SECOND};
     reader->phase++;
     syscall(SYS_futex, &reader->withdrawals, FUTEX_WAIT_BITSET_PRIVATE, withdrawals, &time, NULL, FUTEX_BITSET_MATCH_ANY);
-    return true;
 }
 
 __attribute__((visibility("default"))) int epoll_wait(int poller, struct epoll_event *events, int capacity, int timeout) {
     struct reader *reader = reader_of_this_thread();
     if (!reader) return epoll_pwait(poller, events, capacity, timeout, NULL);
-    if (reader->phase % 2 == 1) reader->phase++;
-    // The round after a rest must end even if nothing has arrived.
-    if (!has_work_left && rest(reader)) timeout = 0;
+    static __thread int rounds;
+    if (reader->phase % 2 == 1 && (!has_work_left || ++rounds == MAX_ROUNDS_AFTER_REST)) {
+        reader->phase++;
+        rounds = 0;
+    }
+    if (!has_work_left) rest(reader);
+    // The rounds after a rest must end even if nothing has arrived.
+    if (reader->phase % 2 == 1) timeout = 0;
     int count = epoll_pwait(poller, events, capacity, timeout, NULL);
     has_work_left = count == capacity;
     return count;
