@@ -41,7 +41,7 @@ struct AlertClocks: Sendable {
     /// Restarts that have waited in a queue, as for a detector that hung, may be hours apart and long over. So they count as one.
     func isReadWithLastReturn(_ slot: Slot, at instant: Instant) -> Bool {
         guard let last = debts[slot]?.absences.ended.last else { return false }
-        return (last.upperBound..<last.upperBound + IncidentTiming.sameReading).contains(instant)
+        return max(instant, last.upperBound) - min(instant, last.upperBound) < IncidentTiming.sameReading
     }
 
     /// Keeps an absence that has had no clock.
