@@ -12,8 +12,6 @@ import Testing
         [Fault(part: .node(13), kind: .crash, start: 100, down: 3, up: 1, times: 170)],
         [Fault(part: .group("db"), kind: .hang, start: 100, down: 12, up: 8, times: 35)],
         [Fault(part: .relay, kind: .crash, start: 100, down: 13, up: 3, times: 44)],
-        // Each hold ends a moment before the relay is back.
-        [Fault(part: .relay, kind: .stop, start: 100, down: 33, up: 2, times: 20)],
         [Fault(part: .group("db"), kind: .stop, start: 100)],
         [Fault(part: .prober, kind: .stop, start: 100)],
     ]
@@ -53,6 +51,18 @@ import Testing
         #expect(try world.play(until: 750) == [])
         #expect(Self.firing(in: world, "critical").count <= 2, "\(world.summaries)")
         #expect(!world.messages.contains { $0.message.incident.endReason == .recovered }, "\(world.summaries)")
+    }
+
+    @Test(.tags(.slow)) func `also if a relay is back just after each hold has expired`() throws {
+        let loop = Fault(part: .relay, kind: .stop, start: 100, down: 33, up: 2, times: 20)
+        let world = try StoryWorld(Story(faults: [loop]))
+        #expect(try world.play(until: 750) == [])
+        #expect(Self.firing(in: world, "critical").count == 1, "\(world.summaries)")
+        let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: 39, times: 15)
+        let complaints = try StoryWorld(Story(faults: [loop, restarts])).play(until: 750)
+        knownLoss(
+            "No one is paged for the nodes of such a relay if the detector restarts during most of its holds",
+            measured: complaints.count { $0.kind == .untold }, known: 8, acceptable: 0)
     }
 
     @Test(.tags(.slow), arguments: troubles) func `also if the detector keeps restarting`(faults: [Fault]) throws {

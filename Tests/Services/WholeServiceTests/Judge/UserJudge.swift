@@ -39,6 +39,8 @@ struct UserJudge {
         var lastAbsences: [ClosedRange<Int>] = []
         /// Whether its present absence is only a silence, in which it has stayed a member.
         var isOnlySlow = true
+        /// The longest that an operator has given it, in seconds.
+        var chosenTimeout = 0
         var lastTrouble = Int.min
         /// For how many seconds a live view has had it as a member in its present silence.
         var timeAsDeadMember = 0
@@ -101,7 +103,11 @@ struct UserJudge {
             records[node].timeToBeKnown = Self.timeToAnnounce
             records[node].confirmedPause = 0..<0
         case .reload(let after): toleratedAbsence = max(toleratedAbsence, after)
-        case .tune(_, let timeout): longestTimeout = max(longestTimeout, timeout)
+        case .tune(let group, let timeout):
+            longestTimeout = max(longestTimeout, timeout)
+            for node in Cast.indices(of: .group(group)) {
+                records[node].chosenTimeout = max(records[node].chosenTimeout, timeout)
+            }
         }
     }
 
@@ -223,13 +229,14 @@ struct UserJudge {
     }
 
     private mutating func noteAbsence(of node: Int, _ truth: Truth, at second: Int) {
-        // Whatever befalls its carrier, the node itself only falls silent.
-        let isSilence = [.hang, .cut, nil].contains(truth.own[node]) || Cast.ways[node] == .probed
-        let isHeld = !isViewLive && lastDetectorTrouble < second - Self.patience
-        if !isSilence || !records[node].isMember || isHeld { records[node].isOnlySlow = false }
         var absences = records[node].lastAbsences
         let start = absences.last?.upperBound == second - 1 ? absences.removeLast().lowerBound : second
         records[node].lastAbsences = absences.suffix(4) + [start...second]
+        let isSilence = [.hang, .cut].contains(truth.own[node] ?? truth.ofCarriers[node]) || Cast.ways[node] == .probed
+        // The node itself is well, and an operator has said that it may be unheard for so long.
+        let isAllowed = truth.own[node] == nil && second - start < records[node].chosenTimeout
+        let isHeld = !isViewLive && lastDetectorTrouble < second - Self.patience
+        if !(isSilence || isAllowed) || !records[node].isMember || isHeld { records[node].isOnlySlow = false }
     }
 
     /// A warning is enough for a node whose absences are only moments, or that is up about as much as it is away.
