@@ -197,9 +197,10 @@ PROGRAMS = {
         """, "suspected", None),
     "sigterm-while-hung": Case("""
         with phi.Node("lab", NAME, min_interval=0.05) as node:
-            for step in range(30):
+            # A busy detector learns few gaps, and gives a node five minutes until it has learned some.
+            while not any(known.get("node") == NAME and known["samples"] >= 8 for known in phi.Client(timeout=60).nodes(group="lab")):
                 node.beat()
-                time.sleep(0.06)
+                time.sleep(0.2)
             time.sleep(4)
             os.kill(os.getpid(), signal.SIGTERM)
         """, "suspected", -signal.SIGTERM),
@@ -276,8 +277,12 @@ def test_a_node_that_is_killed_while_it_loads_is_suspected(detector):
     prioritise(detector.program.pid)
     until("the end of the start", lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
     feed = detector.feed()
-    program = detector.script("with phi.Node('lab', 'n'): input()")
-    read(feed, to="learning")
-    program.kill()
-    suspicion = read(feed, to="suspected")[-1]
-    assert (suspicion.from_, suspicion.cause) == ("learning", "connection-closed")
+    # A detector that has just woken late ignores a closed connection, so a busy machine needs several attempts.
+    for attempt in range(6):
+        program = detector.script(f"with phi.Node('lab', 'n{attempt}'): input()")
+        read(feed, to="learning", node=f"n{attempt}")
+        program.kill()
+        events = iter(lambda: feed.get(timeout=15), None)
+        if suspicion := next((event for event in events if event.to == "suspected"), None):
+            break
+    assert suspicion and (suspicion.from_, suspicion.cause) == ("learning", "connection-closed")

@@ -166,7 +166,8 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
-                let program = "until [ -e end ]; do sleep 0.05; done; (kill -TERM $PPID &); exit \(status)"
+                let program =
+                    "trap '' TERM; until [ -e end ]; do sleep 0.05; done; (kill -TERM $PPID &); exit \(status)"
                 let beat = try bed.hourlyBeat("n", to: detector, ["--", "sh", "-c", program])
                 try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
                 try bed.write("", to: "end")
