@@ -44,6 +44,7 @@ class Site:
         self.sender.connect(self.detector.at["heartbeats"])
         self.sender.recv()
         self.sequence = 0
+        self.background = 0.0  # the share of a core that the detector uses without being asked
 
     def configure(self, **keys: Any) -> None:
         (self.run.folder / "phi.yaml").write_text(json.dumps({"limits": {"new_nodes": "off"}, **keys}))
@@ -60,17 +61,25 @@ class Site:
             self.send(nodes)
         until("the nodes", lambda: self.detector.get("status")["nodes"] >= len(nodes), self.detector.program)
 
-    def is_idle(self) -> bool:
-        before = self.detector.program.cpu_seconds
-        time.sleep(0.6)
-        return self.detector.program.cpu_seconds - before < 0.012
+    def wait_until_idle(self) -> None:
+        """A detector spreads the saving of many nodes over minutes. So after a quarter of a minute, what is left is its background."""
+        limit = max(0.02, 1.3 * self.background)
+        for _ in range(25):
+            before = self.detector.program.cpu_seconds
+            time.sleep(0.6)
+            self.background = (self.detector.program.cpu_seconds - before) / 0.6
+            if self.background < limit:
+                return
 
     @contextlib.contextmanager
     def row(self, name: str, answer_grows: bool = True) -> Iterator[None]:
         before = cpu_of_children() + self.detector.program.cpu_seconds
+        start, background = time.monotonic(), self.background
         yield
-        until("an idle detector", self.is_idle, self.detector.program)
-        self.table.add(name, self.size, self.unit, cpu_of_children() + self.detector.program.cpu_seconds - before, answer_grows)
+        self.wait_until_idle()
+        seconds = cpu_of_children() + self.detector.program.cpu_seconds - before
+        seconds -= min(background, self.background) * (time.monotonic() - start)
+        self.table.add(name, self.size, self.unit, max(0, seconds), answer_grows)
 
     def command(self, *words: str, answer_grows: bool = True, name: str = "") -> None:
         with self.row(name or " ".join(["phi", *words]), answer_grows):
@@ -112,8 +121,6 @@ def fleet(run: Workspace, table: Table, size: int) -> None:
         site.command(*line.split())
     with site.row("phi restore"):
         run.output("restore", "saved", "--state=restored")
-    site.command("pause", "*", "--for=1h")
-    site.command("resume", "*")
     for path, answer_grows in (("/metrics", True), ("/api/v1/status", False), ("/api/v1/overview", True), ("/api/v1/availability", True)):
         with site.row(f"GET {path}", answer_grows):
             site.call("GET", [(path, None)])
@@ -127,9 +134,11 @@ def fleet(run: Workspace, table: Table, size: int) -> None:
     site.command("forget", "--state=suspected")
     with site.row("a tenth of the nodes leave"):
         site.send(nodes[1::10], GOODBYE)
+    site.command("pause", "*", "--for=1h")
+    site.command("resume", "*")
     site.detector.kill()
     site.detector.start()
-    until("an idle detector", site.is_idle, site.detector.program)
+    site.wait_until_idle()
     table.add("restart after SIGKILL", size, site.unit, site.detector.program.cpu_seconds)
 
 
