@@ -2,7 +2,6 @@
 
     tools/bench --interfaces [PART...]
 """
-import resource
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
@@ -10,7 +9,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools/lib"))
-from harness import Workspace, plain_environment
+from harness import Workspace, plain_environment, raise_file_limit
 from interfaces import service, traces
 from interfaces.table import Table
 
@@ -28,8 +27,7 @@ PARTS: dict[str, tuple[Callable[[Workspace, Table, int], None], int]] = {
 def main(phi: str, parts: Sequence[str]) -> int:
     if not set(parts) <= set(PARTS):
         sys.exit(f"the parts are: {', '.join(PARTS)}")
-    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    raise_file_limit()
     environment = plain_environment() | {"PYTHONPATH": str(ROOT / "Sources/Clients/Python")}
     table = Table()
     for part in parts or PARTS:

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import random
+import resource
 import socket
 import subprocess
 import threading
@@ -175,6 +176,12 @@ def prioritise(process: int) -> None:
     for thread in os.listdir(f"/proc/{process}/task"):
         with contextlib.suppress(PermissionError, ProcessLookupError):
             os.setpriority(os.PRIO_PROCESS, int(thread), -20)
+
+
+def raise_file_limit() -> None:
+    """Lets this process and its children open as many files as the system allows."""
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
 
 
 def socket_files(folder: Path, name: object) -> dict[str, str]:

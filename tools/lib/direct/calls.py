@@ -1,6 +1,5 @@
 """Measures what a heartbeat by HTTP costs a detector, beside one by ZeroMQ."""
 import json
-import resource
 import selectors
 import socket
 import tempfile
@@ -12,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from harness import Detector, Workspace, free_port, plain_environment
+from harness import Detector, Workspace, free_port, plain_environment, raise_file_limit
 
 WARM_UP = 15  # s
 MEASURED = 20  # s
@@ -123,8 +122,7 @@ def measure(run: Workspace, way: str, nodes: int) -> Result:
 
 def compare(phi: Path, nodes: int, rounds: int) -> bool:
     """Prints the cheapest round of each way. Returns whether no round had a suspicion or a refusal."""
-    hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    raise_file_limit()
     found: dict[str, list[Result]] = {way: [] for way in (ZEROMQ, KEPT, NEW)}
     for way in list(found) * rounds:
         with tempfile.TemporaryDirectory() as folder, Workspace(phi, Path(folder), plain_environment()) as run:
