@@ -48,7 +48,8 @@ extension IncidentTracker {
         level = saved.level
         lastEventTime = saved.lastEventTime
         shortRuns = ShortRuns(after: saved.shortRuns, at: now)
-        saved.loops.restore(into: &troubles.fleet, &blindSpots.loops, at: Moment(now: now, time: time))
+        saved.loops.restore(
+            into: &troubles.fleet, &blindSpots.loops, wait: settings.after, at: Moment(now: now, time: time))
         for incident in saved.closed { book.restore(closed: incident) }
         for open in saved.open {
             guard restore(open, at: Moment(now: now, time: time)) else {

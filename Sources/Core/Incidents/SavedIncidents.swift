@@ -300,7 +300,7 @@ extension BinaryReader {
         return incident
     }
 
-    fileprivate mutating func optionalTimestamp() throws(CorruptData) -> Timestamp? {
+    mutating func optionalTimestamp() throws(CorruptData) -> Timestamp? {
         try bool() ? Timestamp(unixNanoseconds: try integer()) : nil
     }
 

@@ -58,11 +58,13 @@ import Testing
         let world = try StoryWorld(Story(faults: [loop]))
         #expect(try world.play(until: 750) == [])
         #expect(Self.firing(in: world, "critical").count == 1, "\(world.summaries)")
-        let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: 39, times: 15)
-        let complaints = try StoryWorld(Story(faults: [loop, restarts])).play(until: 750)
-        knownLoss(
-            "No one is paged for the nodes of such a relay if the detector restarts during most of its holds",
-            measured: complaints.count { $0.kind == .untold }, known: 8, acceptable: 0)
+    }
+
+    @Test(.tags(.slow), arguments: [(33, 39), (690, 32)])
+    func `also if the detector restarts during most holds`(relayDown: Int, detectorUp: Int) throws {
+        let loop = Fault(part: .relay, kind: .stop, start: 100, down: relayDown, up: 2, times: 700 / (relayDown + 2))
+        let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: detectorUp, times: 15)
+        #expect(try StoryWorld(Story(faults: [loop, restarts])).play(until: 750) == [])
     }
 
     @Test(.tags(.slow), arguments: troubles) func `also if the detector keeps restarting`(faults: [Fault]) throws {

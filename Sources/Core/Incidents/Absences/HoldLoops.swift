@@ -18,7 +18,7 @@ struct HoldLoops: Sendable {
         /// Whether nodes were suspected after its last hold.
         fileprivate(set) var hasPassedToNodes = false
         fileprivate var flapping: Flapping
-        fileprivate var awaySince: Instant?
+        fileprivate(set) var awaySince: Instant?
 
         /// It may continue the loop of an earlier run.
         init(_ absences: RecentAbsences = RecentAbsences(), _ state: State = .steady, at now: Instant) {
@@ -46,6 +46,7 @@ struct HoldLoops: Sendable {
         loop.hasPassedToNodes = false
         loops[source] = loop
         timers[source] = now
+        revision += 1
     }
 
     /// - Parameter hasExpired: Whether the nodes are suspected now. They then count the absence themselves.
@@ -74,9 +75,12 @@ struct HoldLoops: Sendable {
         return loops[source]?.absences
     }
 
-    mutating func restore(_ loop: Loop, of source: Source, at now: Instant) {
+    /// A start releases all holds, so the absence that was under way has lasted until now.
+    mutating func restore(_ loop: Loop, of source: Source, awaySince: Instant?, wait: Duration, at now: Instant) {
         loops[source] = loop
+        loops[source]?.awaySince = awaySince
         timers[source] = now
+        end(source, wait: wait, at: now)
     }
 
     /// A source whose state may have changed.

@@ -11,6 +11,18 @@ struct SavedLoops {
         var name: String
         var state = HoldLoops.State.steady
         var absences: [(start: Timestamp, end: Timestamp)]
+        /// The start of a hold that lasts. A node has its suspicion instead.
+        var awaySince: Timestamp?
+
+        /// Nil for a node.
+        var source: HoldLoops.Source? {
+            switch kind {
+            case .node: nil
+            case .group: .group(name)
+            case .allGroups: .group(nil)
+            case .carrier: .carrier(name)
+            }
+        }
     }
 
     /// Of more nodes, those with the most absences are kept.
@@ -33,34 +45,33 @@ extension SavedLoops {
         entries = ranked.prefix(Self.maxNodes).map { slot, debt in
             Entry(kind: .node, name: fleet[slot].identity.description, absences: times(debt.absences))
         }
-        for (source, loop) in holds.loops where !loop.absences.ended.isEmpty {
+        for (source, loop) in holds.loops where !loop.absences.ended.isEmpty || loop.awaySince != nil {
             let kind: Entry.Kind =
                 switch source {
                 case .group(nil): .allGroups
                 case .group: .group
                 case .carrier: .carrier
                 }
-            entries.append(
-                Entry(kind: kind, name: source.name ?? "", state: loop.state, absences: times(loop.absences)))
+            var entry = Entry(kind: kind, name: source.name ?? "", state: loop.state, absences: times(loop.absences))
+            entry.awaySince = loop.awaySince.map(moment.time(of:))
+            entries.append(entry)
         }
         entries.sort { ($0.kind.rawValue, $0.name) < ($1.kind.rawValue, $1.name) }
     }
 
     /// Call it before the nodes of open incidents are restored.
-    func restore(into fleet: inout Fleet, _ holds: inout HoldLoops, at moment: Moment) {
+    func restore(into fleet: inout Fleet, _ holds: inout HoldLoops, wait: Duration, at moment: Moment) {
         let now = moment.now
         for entry in entries {
             var absences = RecentAbsences()
             for (start, end) in entry.absences {
                 absences.add(from: min(now, moment.instant(of: start)), to: min(now, moment.instant(of: end)))
             }
-            let loop = HoldLoops.Loop(absences, entry.state, at: now)
-            switch entry.kind {
-            case .group: holds.restore(loop, of: .group(entry.name), at: now)
-            case .allGroups: holds.restore(loop, of: .group(nil), at: now)
-            case .carrier: holds.restore(loop, of: .carrier(entry.name), at: now)
-            case .node:
-                guard let node = try? NodeIdentity(writtenAs: entry.name) else { continue }
+            if let source = entry.source {
+                let loop = HoldLoops.Loop(absences, entry.state, at: now)
+                let start = entry.awaySince.map { min(now, moment.instant(of: $0)) }
+                holds.restore(loop, of: source, awaySince: start, wait: wait, at: now)
+            } else if let node = try? NodeIdentity(writtenAs: entry.name) {
                 let slot = fleet.slot(for: node)
                 fleet.alerts.adopt(absences, for: slot)
                 fleet.flapping[slot] = Flapping(absences, at: now)
@@ -81,6 +92,7 @@ extension SavedLoops: BinaryCodable {
                 writer.write(start.unixNanoseconds)
                 writer.write(end.unixNanoseconds)
             }
+            writer.write(entry.awaySince?.unixNanoseconds)
         }
     }
 
@@ -96,6 +108,7 @@ extension SavedLoops: BinaryCodable {
                 let start = Timestamp(unixNanoseconds: try reader.integer())
                 entry.absences.append((start, Timestamp(unixNanoseconds: try reader.integer())))
             }
+            entry.awaySince = try reader.optionalTimestamp()
             entries.append(entry)
         }
     }
