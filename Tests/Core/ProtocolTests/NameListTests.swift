@@ -29,6 +29,8 @@ import Testing
                 let isWanted =
                     !matching.contains { $0.isExcluded } && (!matching.isEmpty || items.allSatisfy { $0.isExcluded })
                 #expect(selection.contains(group: candidate, node: candidate, labels: ["zone": candidate]) == isWanted)
+                let topic = FeedTopic(level: "suspect", group: candidate, node: candidate)
+                #expect(!isWanted || selection.mayBeNamed(in: Array(topic.description.utf8)[...]))
             }
         }
     }
@@ -43,6 +45,13 @@ import Testing
         ]
         for selection in exact + written { #expect(selection.contains(group: odd, node: odd, labels: ["zone": odd])) }
         for selection in exact where odd != "a" { #expect(!selection.contains(group: "a", node: "a", labels: [:])) }
+    }
+
+    @Test func `rules out the topics of other nodes by their bytes`() throws {
+        let topic = Array(FeedTopic(level: "suspect", group: "web", node: "web-1").description.utf8)[...]
+        #expect(try NodeSelection(groups: [], nodes: ["web/web-1"]).mayBeNamed(in: topic))
+        #expect(try !NodeSelection(groups: [], nodes: ["web/web-2"]).mayBeNamed(in: topic))
+        #expect(!NodeSelection(groups: ["db"]).mayBeNamed(in: topic))
     }
 
     @Test(arguments: ["", ",", " ", "!"]) func `selects nothing with an empty list`(text: String) {

@@ -10,6 +10,8 @@ package struct NameList: Hashable, Sendable {
     package let text: String?
     package let included: [String]
     package let excluded: [String]
+    /// Whether it is one item without any sign of the notation. Most lists are, and need only one comparison with each name.
+    let isPlain: Bool
 
     /// The lists add up.
     package init(_ lists: [String] = []) {
@@ -17,6 +19,7 @@ package struct NameList: Hashable, Sendable {
         text = lists.isEmpty ? nil : lists.joined(separator: ",")
         included = items.filter { !Self.isExclusion($0) }
         excluded = items.filter(Self.isExclusion).map { String($0.dropFirst()).trimmedSetting }
+        isPlain = items == lists && items.count == 1 && !items[0].utf8.contains(where: Self.isSign)
     }
 
     /// Names are bytes, so two lists that only look alike differ.
@@ -34,7 +37,9 @@ package struct NameList: Hashable, Sendable {
     }
 
     package func contains(_ name: String) -> Bool {
-        guard let text, !text.utf8.elementsEqual(name.utf8) else { return true }
+        guard let text else { return true }
+        if text == name, text.utf8.elementsEqual(name.utf8) { return true }
+        guard !isPlain else { return false }
         func matches(_ pattern: String) -> Bool {
             fnmatch(pattern, name, 0) == 0 || pattern.utf8.elementsEqual(name.utf8)
         }
@@ -53,7 +58,12 @@ package struct NameList: Hashable, Sendable {
         name.unicodeScalars.map { $0.isASCII && isSign(UInt8(ascii: $0)) ? "\\\($0)" : String($0) }.joined()
     }
 
-    static func isSign(_ byte: UInt8) -> Bool { "*?[\\,! ".utf8.contains(byte) }
+    static func isSign(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "*", "?", "[", "\\", ",", "!", " ": true
+        default: false
+        }
+    }
 
     private static func isExclusion(_ item: String) -> Bool { item.hasPrefix("!") && item.count > 1 }
 

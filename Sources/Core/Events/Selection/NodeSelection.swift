@@ -88,6 +88,12 @@ package struct NodeSelection: Hashable, Sendable, CustomStringConvertible {
         groups.contains(node.group) && hasName(group: node.group, node: node.name)
     }
 
+    /// False if a topic with these bytes is surely about no node that matches. That is much quicker than to parse it.
+    package func mayBeNamed(in topic: ArraySlice<UInt8>) -> Bool {
+        func mayBeNamed(_ list: NameList) -> Bool { !list.isPlain || topic.suffix(after: list.included[0]) != nil }
+        return mayBeNamed(groups) && mayBeNamed(names)
+    }
+
     /// An incident names only some of its nodes, so this errs towards true.
     package func concerns(_ incident: Incident) -> Bool {
         guard incident.groups.isEmpty || incident.groups.contains(where: groups.contains) else { return false }
@@ -100,6 +106,7 @@ package struct NodeSelection: Hashable, Sendable, CustomStringConvertible {
 
     private func hasName(group: String?, node: String?) -> Bool {
         guard !names.selectsAll, let group, let node else { return names.included.isEmpty }
+        if names.isPlain { return included.contains { $0.matches(group: group, node: node) } }
         let hasSigns = node.utf8.contains(where: NameList.isSign) || group.utf8.contains(where: NameList.isSign)
         let spellings = hasSigns ? [node, "\(group)/\(node)"] : []
         func matches(_ pattern: NodePattern) -> Bool {

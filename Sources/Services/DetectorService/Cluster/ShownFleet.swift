@@ -82,12 +82,15 @@ package struct ShownNode: Sendable {
 // The whole fleet in the answers of one detector: first the nodes that it watches, and then those of the others.
 
 extension WatchedFleet {
-    func glances(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeGlance], next: Int?) {
+    func glances(from cursor: Int, limit: Int, at now: Instant, of selection: NodeSelection? = nil)
+        -> (page: [NodeGlance], next: Int?)
+    {
+        func isWanted(_ node: NodeIdentity) -> Bool { selection.map { isSelected(node, by: $0) } ?? true }
         guard let common = sharing?.nodes else {
-            return detector.inspector.glances(from: cursor, limit: limit, at: now)
+            return detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
         }
         guard cursor >= NodeGlance.firstForeignSlot else {
-            var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now)
+            var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
             for (index, glance) in page.enumerated() {
                 page[index].state = common[glance.identity]?.state(atLevel: 0, own: glance.state) ?? glance.state
             }
@@ -96,7 +99,7 @@ extension WatchedFleet {
         let slots = (0..<common.slotCount).dropFirst(cursor - NodeGlance.firstForeignSlot).prefix(limit)
         var page: [NodeGlance] = []
         for (index, slot) in slots.enumerated() {
-            guard let node = common.node(slot), !detector.hasName(node.key) else { continue }
+            guard let node = common.node(slot), !detector.hasName(node.key), isWanted(node.identity) else { continue }
             let state = node.state(
                 atLevel: 0, own: pauses.pause(of: node.identity, labels: node.labels, at: now) == nil ? .new : .paused)
             let timeout = node.levels[0].timeout.map { Int64(saturating: $0 * 1e9) }

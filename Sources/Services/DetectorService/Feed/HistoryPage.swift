@@ -47,11 +47,10 @@ struct HistoryPage {
     }
 
     /// - Parameters:
-    ///   - isLast: Whether no event follows.
+    ///   - last: The event after which the next page begins; nil if no event follows.
     ///   - hasStore: Whether earlier events are in a state store.
-    init(_ events: ArraySlice<StoredEvent>, for request: HistoryRequest, isLast: Bool, _ hasStore: Bool) {
+    init(_ events: [StoredEvent], for request: HistoryRequest, last: UInt64?, _ hasStore: Bool) {
         isMemoryOnly = !hasStore
-        let last = events.last?.sequence
         let events = events.filter { request.from.unixNanoseconds <= $0.at && $0.at < request.to.unixNanoseconds }
         for event in events where !event.isFirstHeartbeat && request.concerns(event.topic) {
             entries.append((event.at, Array("{\"event\":".utf8) + event.json))
@@ -62,7 +61,7 @@ struct HistoryPage {
             add(first)
         }
         entries.sort { $0.at < $1.at }
-        if !isLast, let last {
+        if let last {
             next = .init(from: request.from, cursor: Position.log(last).cursor)
         }
     }
@@ -80,8 +79,11 @@ struct HistoryPage {
         }
         let recent = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
         let stored = position.event == 0 && hasStore ? store?.events(before: log.firstInMemory) ?? [] : []
-        let isLast = (recent.last?.sequence ?? stored.last?.sequence).map { $0 == log.lastSequence } ?? true
-        return { HistoryPage((stored + recent.map(\.unpacked))[...], for: request, isLast: isLast, hasStore) }
+        let last = (recent.last?.sequence ?? stored.last?.sequence).flatMap { $0 == log.lastSequence ? nil : $0 }
+        return {
+            let wanted = recent.filter { request.nodes.mayBeNamed(in: $0.topic.bytes) }
+            return HistoryPage(stored + wanted.map(\.unpacked), for: request, last: last, hasStore)
+        }
     }
 
     /// If this is the last page of its log, the client goes on in another log from this time on.

@@ -87,8 +87,8 @@ struct BulkChange: Sendable {
             return page.filter { !windows.selections(containing: $1, labels: fleet.labels[$1]).isEmpty }
         }
         guard let states else { return page.filter { fleet.isSelected($0.identity, by: selection) } }
-        return fleet.glances(from: cursor, limit: Self.nodesPerStep, at: now).page
-            .filter { states.contains($0.state) && fleet.isSelected($0.identity, by: selection) }
+        return fleet.glances(from: cursor, limit: Self.nodesPerStep, at: now, of: selection).page
+            .filter { states.contains($0.state) }
             .map { ($0.key, $0.identity) }
     }
 

@@ -4,12 +4,18 @@ import PhiRequests
 
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {
+    /// The nodes that its pages have; nil for all.
+    var wanted: NodeSelection? { get }
     /// - Parameter cursor: The first of the `LongRequests.slotsPerPage` slots that the page covers.
     /// - Returns: The slot at which the survey ends early; nil if it needs more nodes.
     mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     /// - Parameter cursor: What `add` returned last.
     func answer(
         endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects)
+}
+
+extension FleetSurvey {
+    var wanted: NodeSelection? { nil }
 }
 
 /// Counts all nodes, and keeps the first ones in some order.

@@ -2,6 +2,7 @@ import DequeModule
 import PhiAccrual
 import PhiEvents
 import PhiNotifications
+import PhiRequests
 
 /// Requests that concern many nodes, and so take many turns of the detector loop.
 struct LongRequests {
@@ -84,8 +85,9 @@ struct LongRequests {
     ) {
         var (cursor, now) = (first, clocks.now)
         let limit = now + .microseconds(150)
+        let selection = survey.wanted
         while now < limit {
-            let (page, next) = fleet.glances(from: cursor, limit: Self.slotsPerPage, at: now)
+            let (page, next) = fleet.glances(from: cursor, limit: Self.slotsPerPage, at: now, of: selection)
             let end = survey.add(page, from: cursor, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, at: now, &effects) }
             (cursor, now) = (next, clocks.now)

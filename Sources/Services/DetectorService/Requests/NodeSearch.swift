@@ -19,11 +19,12 @@ struct NodeSearch: FleetSurvey {
         self.sink = sink
     }
 
+    var wanted: NodeSelection? { filter.nodes.selectsAll ? nil : filter.nodes }
+
     mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     {
         var nameless = namelessNodes(from: cursor, in: fleet, at: now)[...]
         for glance in page where (filter.state ?? glance.state) == glance.state {
-            guard filter.nodes.selectsAll || fleet.isSelected(glance.identity, by: filter.nodes) else { continue }
             while let first = nameless.first, first.slot < glance.slot {
                 guard add(nameless.removeFirst().node) else { return first.slot }
             }

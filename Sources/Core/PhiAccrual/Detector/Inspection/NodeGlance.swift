@@ -50,12 +50,15 @@ extension NodeGlance {
 
 extension Inspector {
     /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
-    package func glances(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeGlance], next: Int?) {
+    /// - Parameter isWanted: Other nodes are left out, and cost almost nothing.
+    package func glances(
+        from cursor: Int, limit: Int, at now: Instant, where isWanted: (NodeIdentity) -> Bool = { _ in true }
+    ) -> (page: [NodeGlance], next: Int?) {
         let (slots, next) = nodes.page(from: cursor, limit: limit)
         var page: [NodeGlance] = []
-        page.reserveCapacity(slots.count)
         for slot in slots {
-            guard let identity = nodes.coldStates[slot].identity else { continue }
+            guard let identity = nodes.coldStates[slot].identity, isWanted(identity) else { continue }
+            page.reserveCapacity(slots.count)
             let node = nodes[slot]
             let isWatched = node.state.isWatched
             let level = (0..<nodes.levelCount).first { node.state.isSuspected(atLevel: $0) } ?? 0
