@@ -146,6 +146,7 @@ struct Restoration {
             emitted: known, last: last, wasHeard: node.confirmations > 0 || node.incarnation > 0,
             hadLeft: isSameLife && stored?.state.phase == .left, levels: nodes.levelCount, heard: &node.confirmations)
         nodes[slot] = node
+        nodes.packIfGone(slot)
         nodes.coldStates[slot].restoreLife(life.number, restarts: life.restarts)
         if node.state.phase != .new, nodes.coldStates[slot].life == 0 { nodes.beginLife(slot) }
         // The stored job may still have a failure that its goodbye has ended.

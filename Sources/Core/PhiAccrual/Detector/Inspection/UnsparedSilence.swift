@@ -30,7 +30,7 @@ extension Inspector {
         let isHeard = node.state.phase != .new && clocks[slot].restart == nil
         var silence = UnsparedSilence(
             isPaused: node.isPaused,
-            isGone: node.state.phase == .left || node.state.isSuspected(atLevel: nodes.levelCount - 1),
+            isGone: nodes.isGone(slot),
             lastHeard: isHeard ? node.arrivedAt : nil,
             isDisconnected: ClosingEvidence.graceLeft(slot, in: nodes, clocks: clocks, at: now) == .zero, levels: [])
         for level in 0..<nodes.levelCount where node.state.isWatched {

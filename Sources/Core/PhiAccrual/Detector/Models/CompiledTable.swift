@@ -22,6 +22,7 @@ extension CompiledTable {
 
     mutating func setPolicies(_ policies: [Policy], ofPlan plan: UInt32) { table.setPolicies(policies, ofPlan: plan) }
     mutating func resetGroup(_ number: UInt16) { table.resetGroup(number) }
+    mutating func pack(_ slot: Int) { table.pack(slot) }
     mutating func release(from slot: Int) { table.release(from: slot) }
 
     func outlook(at place: ModelPlace) -> Outlook { table.outlook(at: place) }

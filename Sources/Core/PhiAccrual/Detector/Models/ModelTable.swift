@@ -7,7 +7,7 @@ import PhiBinaryCoding
 struct ModelTable<Model: ArrivalModel>: Sendable {
     let levelCount: Int
     /// By slot.
-    private var models: [Model] = []
+    private var models = PackableArray<Model>()
     /// A row for each slot.
     private var levels: LevelTable<Model.LevelState>
     /// A row for each plan.
@@ -33,36 +33,38 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
     // MARK: Learning
 
     mutating func learn(_ arrival: Arrival, at place: ModelPlace, timestampUncertainty: Nanoseconds) -> Outlook {
-        models[place.slot].observe(arrival, in: &groups[Int(place.group)])
-        updateLevels(at: place, after: arrival, timestampUncertainty: timestampUncertainty)
-        return outlook(at: place)
+        let row = models.unpack(place.slot)
+        models[row: row].observe(arrival, in: &groups[Int(place.group)])
+        updateLevels(inRow: row, at: place, after: arrival, timestampUncertainty: timestampUncertainty)
+        return outlook(of: models[row: row], at: place)
     }
 
     mutating func apply(_ step: ModelStep, at place: ModelPlace) -> Outlook {
-        let slot = place.slot
+        if case .reset = step { reset(at: place) }
+        let row = models.unpack(place.slot)
         let group = Int(place.group)
         switch step {
-        case .reset: reset(at: place)
-        case .resetLevel(let level): levels[slot, level] = initialState(ofLevel: level, at: place)
-        case .beginLife(let interval): models[slot].beginLife(interval: interval)
-        case .begin(let interval): models[slot].begin(announcedInterval: interval)
-        case .announce(let interval): models[slot].announce(interval)
-        case .observe(let arrival): models[slot].observe(arrival, in: &groups[group])
-        case .skip(let arrival): models[slot].skip(arrival)
-        case .noteSharedSilence(let arrival): models[slot].noteSharedSilence(arrival, in: &groups[group])
+        case .reset: break
+        case .resetLevel(let level): levels[place.slot, level] = initialState(ofLevel: level, at: place)
+        case .beginLife(let interval): models[row: row].beginLife(interval: interval)
+        case .begin(let interval): models[row: row].begin(announcedInterval: interval)
+        case .announce(let interval): models[row: row].announce(interval)
+        case .observe(let arrival): models[row: row].observe(arrival, in: &groups[group])
+        case .skip(let arrival): models[row: row].skip(arrival)
+        case .noteSharedSilence(let arrival): models[row: row].noteSharedSilence(arrival, in: &groups[group])
         case .updateLevels(let arrival, let uncertainty):
-            updateLevels(at: place, after: arrival, timestampUncertainty: uncertainty)
+            updateLevels(inRow: row, at: place, after: arrival, timestampUncertainty: uncertainty)
         }
-        return outlook(at: place)
+        return outlook(of: models[row: row], at: place)
     }
 
     @inline(always) private mutating func updateLevels(
-        at place: ModelPlace, after arrival: Arrival?, timestampUncertainty: Nanoseconds
+        inRow row: Int, at place: ModelPlace, after arrival: Arrival?, timestampUncertainty: Nanoseconds
     ) {
         // The rules do not change. But a row that is only read would be retained and released, which takes longer.
         rules.withMutableRow(Int(place.plan)) { rules in
             levels.withMutableRow(place.slot) { levels in
-                models[place.slot].updateLevels(
+                models[row: row].updateLevels(
                     rules.span, &levels, after: arrival, timestampUncertainty: timestampUncertainty,
                     in: &groups[Int(place.group)])
             }
@@ -101,10 +103,10 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         precondition(place.slot <= models.count, "slots are numbered without holes")
         precondition(Int(place.plan) < rules.rowCount, "a plan has its policies before a node has the plan")
         if place.slot == models.count {
-            models.appendForRandomAccess(Model(parameters))
+            models.append(Model(parameters))
             levels.appendRow { [rules] in Model.levelState(of: rules[Int(place.plan), $0]) }
         } else {
-            models[place.slot] = Model(parameters)
+            models[row: models.unpack(place.slot)] = Model(parameters)
             for level in 0..<levelCount { levels[place.slot, level] = initialState(ofLevel: level, at: place) }
         }
         assert(levels.rowCount == models.count, "each slot has a model and its levels")
@@ -114,6 +116,8 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
         Model.levelState(of: rules[Int(place.plan), level])
     }
 
+    mutating func pack(_ slot: Int) { models.pack(slot) }
+
     mutating func release(from slot: Int) {
         models.release(from: slot)
         levels.release(from: slot)
@@ -121,15 +125,17 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
 
     // MARK: Questions
 
-    @inline(always) func outlook(at place: ModelPlace) -> Outlook {
+    func outlook(at place: ModelPlace) -> Outlook { outlook(of: models[place.slot], at: place) }
+
+    @inline(always) private func outlook(of model: borrowing Model, at place: ModelPlace) -> Outlook {
         var infeasibleLevels: UInt8 = 0
         for level in 0..<levelCount where Model.isBudgetInfeasible(in: levels[place.slot, level]) {
             infeasibleLevels |= 1 &<< UInt8(truncatingIfNeeded: level)
         }
         // This repeats `timeout(ofLevel:at:)`, because a call of that method would make each heartbeat slower.
         return Outlook(
-            expectedGap: models[place.slot].expectedGap,
-            firstTimeout: models[place.slot].timeout(under: rules[Int(place.plan), 0], in: levels[place.slot, 0]),
+            expectedGap: model.expectedGap,
+            firstTimeout: model.timeout(under: rules[Int(place.plan), 0], in: levels[place.slot, 0]),
             infeasibleLevels: infeasibleLevels)
     }
 
@@ -147,13 +153,14 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
     }
 
     func history(_ slot: Int) -> (samples: Int, latenessOfLast: Nanoseconds) {
-        (models[slot].samples, models[slot].latenessOfLast)
+        let model = models[slot]
+        return (model.samples, model.latenessOfLast)
     }
 
     func phi(_ slot: Int, after silence: Nanoseconds) -> Double? { models[slot].phi(after: silence) }
 
     mutating func isPhiSurelyBelowOne(_ slot: Int, after silence: Nanoseconds) -> Bool {
-        models[slot].isPhiSurelyBelowOne(after: silence)
+        models[row: models.unpack(slot)].isPhiSurelyBelowOne(after: silence)
     }
 
     func adaptiveNode(at place: ModelPlace) -> AdaptiveNode? {
@@ -185,7 +192,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
             states[level] = state
             stored.kept |= 1 << UInt8(level)
         }
-        models[place.slot] = model
+        models[row: models.unpack(place.slot)] = model
         levels.setRow(place.slot) { states[$0] }
         return stored
     }

@@ -20,6 +20,8 @@ package protocol Models: FormerLevels, Sendable {
     mutating func setPolicies(_ policies: [Policy], ofPlan plan: UInt32)
     /// Gives a group the initial state. A new group has the next number, and group 0 always exists.
     mutating func resetGroup(_ number: UInt16)
+    /// Keeps a node's model in less memory until it is next changed. Questions about it take longer meanwhile.
+    mutating func pack(_ slot: Int)
     /// Removes the slots from this one on, and gives their memory back.
     mutating func release(from slot: Int)
 

@@ -91,6 +91,7 @@ struct NodeTable: Sendable {
         groups.leave(slot, records[slot].group)
         carriers.remove(slot)
         fill(slot, with: Self.noNode, NodeColdState())
+        models.pack(slot)
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
@@ -236,8 +237,17 @@ struct NodeTable: Sendable {
         if case .observe(let arrival) = step { noteLateness(of: arrival, slot) }
         let outlook = models.apply(step, at: place(of: slot))
         records[slot].expectedGap = outlook.expectedGap
+        packIfGone(slot)
         return outlook
     }
+
+    /// Whether the node has left, or the last level suspects it.
+    func isGone(_ slot: Int) -> Bool {
+        records[slot].state.phase == .left || records[slot].state.isSuspected(atLevel: levelCount - 1)
+    }
+
+    /// Call it after a change of the node's verdicts or its model.
+    mutating func packIfGone(_ slot: Int) { if isGone(slot) { models.pack(slot) } }
 
     /// Notes for people and for metrics how much later than expected a heartbeat has come.
     @inline(always) private mutating func noteLateness(of arrival: Arrival, _ slot: Int) {
@@ -257,7 +267,8 @@ struct NodeTable: Sendable {
 
     /// The same as `ArrivalModel.isPhiSurelyBelowOne`.
     mutating func isPhiSurelyBelowOne(_ slot: Int, after silence: Nanoseconds) -> Bool {
-        models.isPhiSurelyBelowOne(slot, after: silence)
+        defer { packIfGone(slot) }
+        return models.isPhiSurelyBelowOne(slot, after: silence)
     }
 
     // MARK: Prefetching
@@ -300,6 +311,7 @@ struct NodeTable: Sendable {
     mutating func readModel(_ slot: Int, from reader: inout BinaryReader) throws(CorruptData) -> StoredLevels {
         let levels = try models.read(at: place(of: slot), under: effectivePolicies(slot), from: &reader)
         records[slot].expectedGap = outlook(slot).expectedGap
+        packIfGone(slot)
         return levels
     }
 

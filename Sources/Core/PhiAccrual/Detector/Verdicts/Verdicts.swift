@@ -173,6 +173,7 @@ extension NodeTable {
         set {
             self[slot].state = newValue.state
             coldStates[slot].suspicions = newValue.suspicions
+            packIfGone(slot)
         }
     }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PhiAccrual
 
-/// Each node in a table behaves as a model of its own would, whatever happens to other nodes, to their slots, and to their plans.
+/// Each node in a table behaves as a model of its own would, whether it is gone, and whatever happens to other nodes and plans.
 /// Conversely, nodes share exactly what their group learns, and a new node or a new group inherits nothing.
 @Suite struct `A table of models` {
     @Test(arguments: DetectorRegistry.all.map(\.name), seeds(12, quickly: 3))
@@ -87,6 +87,8 @@ private struct Twins<Parameters: DetectorParameters> {
             node.model = Model(parameters)
             node.levels = node.rules.map(Model.levelState(of:))
         case 4: try readAgain(slot)
+        case 5: table.leave(slot)
+        case 6: table[slot].confirm()
         default: hear(&node, slot, in: &group)
         }
         nodes[slot] = node
