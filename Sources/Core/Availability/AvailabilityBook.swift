@@ -27,6 +27,7 @@ package struct AvailabilityBook: Sendable {
     /// Since when each level watches the stored nodes. The history omits first heartbeats, so it may have no event of a healthy node.
     private var watchedSince: [NodeIdentity: [Int64?]] = [:]
     private var eventsSinceTrim = 0
+    private var labelPool = LabelPool()
     package private(set) var incidents = PastIncidents()
     /// Those of the first level, for tuning.
     private var suspicions = SuspicionLog()
@@ -229,7 +230,7 @@ package struct AvailabilityBook: Sendable {
         }
         timeline.isJob = isJob
         timeline.droppedAt = nil
-        timeline.labels = verdict.labels
+        timeline.labels = labelPool.shared(verdict.labels)
         nodes[verdict.node] = timeline
     }
 

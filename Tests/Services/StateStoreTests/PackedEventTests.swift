@@ -41,8 +41,8 @@ import Testing
     @Test func `has the same key as its topic`() {
         var packer = EventPacker()
         let stored = event(Array("{\"n\":12}".utf8), of: "a")
-        let keys: Set = [packer.pack(stored).topic]
-        #expect(keys.contains(PackedTopic(stored.topic)))
-        #expect(!keys.contains(PackedTopic(FeedTopic(level: "suspect", group: "g", node: "ab"))))
+        let digest = packer.pack(stored).topic.digest
+        #expect(digest == stored.topic.digest)
+        #expect(digest != FeedTopic(level: "suspect", group: "g", node: "ab").digest)
     }
 }

@@ -29,7 +29,8 @@ struct EventLog: Sendable {
     private var superseded = 0
     /// Memory of all events in bytes, if none shares its shape. Those in both views count twice.
     private(set) var storedBytes = 0
-    private var latest: [PackedTopic: UInt64] = [:]
+    /// By the `digest` of the topic.
+    private var latest: [Int: UInt64] = [:]
     /// Those that the last event of each node has shown.
     private(set) var labels = NodeLabels()
     private(set) var away = AwayNodes()
@@ -53,11 +54,11 @@ struct EventLog: Sendable {
         labels = NodeLabels(of: found.nodes.values)
         for event in found.presentState {
             guard let level = event.names.level, let verdict = event.verdict else {
-                latest[event.topic] = event.sequence
+                latest[event.topic.digest] = event.sequence
                 continue
             }
             guard levels.contains(level) else { continue }
-            latest[event.topic] = event.sequence
+            latest[event.topic.digest] = event.sequence
             state.append(event)
             storedBytes += event.memory
             counts[level, default: [:]][verdict, default: 0] += 1
@@ -68,12 +69,12 @@ struct EventLog: Sendable {
 
     /// Nil if the topic has none, or its node is forgotten.
     func lastTransition(on topic: FeedTopic) -> PackedEvent? {
-        latest[PackedTopic(topic)].flatMap(state.place).map { state[$0] }
+        latest[topic.digest].flatMap(state.place).map { state[$0] }
     }
 
     /// Position of the next event on `topic`.
     func nextPlace(on topic: FeedTopic, at time: Timestamp) -> EventPosition {
-        EventPosition(epoch: epoch, sequence: lastSequence + 1, previous: latest[PackedTopic(topic)] ?? 0, at: time)
+        EventPosition(epoch: epoch, sequence: lastSequence + 1, previous: latest[topic.digest] ?? 0, at: time)
     }
 
     /// Appends an event.
@@ -83,14 +84,12 @@ struct EventLog: Sendable {
     @discardableResult
     mutating func append(_ event: StoredEvent, of message: EventMessage) -> PackedEvent {
         let event = packer.pack(event)
-        let topic = event.topic
+        let topic = event.topic.digest
         lastSequence = event.sequence
         recent.append(event)
         storedBytes += event.memory
         if recent.count > capacity { storedBytes -= recent.removeFirst().memory }
-        // The key is replaced too: it would keep the memory of the earlier event.
-        let before = latest.removeValue(forKey: topic)
-        latest[topic] = lastSequence
+        let before = latest.updateValue(lastSequence, forKey: topic)
         guard case .transition(let transition) = message else {
             if message.meaning == .forgotten { latest[topic] = nil }
             if case .absence(let change)? = message.meaning, let node = message.node {
@@ -113,7 +112,7 @@ struct EventLog: Sendable {
         if transition.to == .forgotten {
             latest[topic] = nil
             let notices = FeedTopic(level: nil, group: transition.group, node: transition.node)
-            latest[PackedTopic(notices)] = nil
+            latest[notices.digest] = nil
         } else {
             state.append(event)
             storedBytes += event.memory
@@ -133,14 +132,12 @@ struct EventLog: Sendable {
             let updated = packer.pack(life.updating(state[place].unpacked))
             storedBytes += updated.memory - state[place].memory
             state[place] = updated
-            latest[updated.topic] = nil
-            latest[updated.topic] = updated.sequence
         }
     }
 
     private func placesInState(of node: NodeIdentity) -> [Int] {
         counts.keys.compactMap { level in
-            latest[PackedTopic(FeedTopic(level: level, group: node.group, node: node.name))].flatMap(state.place)
+            latest[FeedTopic(level: level, group: node.group, node: node.name).digest].flatMap(state.place)
         }
     }
 
@@ -212,7 +209,7 @@ struct EventLog: Sendable {
     /// The last events of a node, in order, as far as they are kept and this version can parse them.
     func lastEvents(of identity: NodeIdentity, limit: Int) -> [EventMessage] {
         var next = (counts.keys.map(Optional.some) + [nil]).compactMap { level in
-            latest[PackedTopic(FeedTopic(level: level, group: identity.group, node: identity.name))]
+            latest[FeedTopic(level: level, group: identity.group, node: identity.name).digest]
         }
         var found: [EventMessage] = []
         while found.count < limit, let sequence = next.max() {

@@ -6,30 +6,34 @@ import PhiStateStore
 ///
 /// The detector loop owns them, and sends them with events and answers. The event log keeps those that it has published.
 struct NodeLabels: Sendable {
-    private var labels: [NodeIdentity: [String: String]] = [:]
+    /// By the hash of the name, which takes a quarter of its memory. Its key is secret, so no peer can make two that are equal.
+    private var labels: [Int: [String: String]] = [:]
+    private var pool = LabelPool()
 
     init() {}
 
     /// Continues with the labels of an earlier run: a node that died before the detector restarted announces nothing.
     init(of nodes: some Sequence<NodeFacts>) {
-        for facts in nodes { self[facts.node] = facts.labels ?? [:] }
+        for facts in nodes { self[facts.node] = pool.shared(facts.labels ?? [:]) }
     }
 
     subscript(identity: NodeIdentity) -> [String: String] {
-        get { labels[identity] ?? [:] }
-        set { labels[identity] = newValue.isEmpty ? nil : newValue }
+        get { labels[identity.hashValue] ?? [:] }
+        set { labels[identity.hashValue] = newValue.isEmpty ? nil : newValue }
     }
 
     /// Those of the nodes that these events are about.
     func of(_ events: [Event]) -> NodeLabels {
         var found = NodeLabels()
         guard !labels.isEmpty else { return found }
-        for case let node? in events.lazy.map(\.subject) { found.labels[node] = labels[node] }
+        for case let node? in events.lazy.map(\.subject) { found[node] = self[node] }
         return found
     }
 
-    mutating func apply(_ announcement: NodeAnnouncement) { self[announcement.identity] = announcement.labels }
-    mutating func forget(_ identity: NodeIdentity) { labels[identity] = nil }
+    mutating func apply(_ announcement: NodeAnnouncement) {
+        self[announcement.identity] = pool.shared(announcement.labels)
+    }
+    mutating func forget(_ identity: NodeIdentity) { self[identity] = [:] }
 }
 
 extension Event {

@@ -16,6 +16,6 @@ struct LastEvents<Value: Sendable>: Sendable {
         byTopic[event.topic.digest] = endsTopic ? nil : value
         guard event.verdict == .forgotten else { return }
         let names = event.names
-        byTopic[PackedTopic(FeedTopic(level: nil, group: names.group, node: names.node)).digest] = nil
+        byTopic[FeedTopic(level: nil, group: names.group, node: names.node).digest] = nil
     }
 }

@@ -120,33 +120,33 @@ package struct EventPacker: Sendable {
     }
 }
 
-/// A topic as a key that shares the memory of its event: a key of its own would take half as much again.
-package struct PackedTopic: Hashable, Sendable {
+/// A topic that shares the memory of its event.
+package struct PackedTopic: Sendable {
     /// Follows the topic. No UTF-8 contains it.
     fileprivate static let end: UInt8 = 0xFF
     private let storage: [UInt8]
-    /// Kept, because a large table would wait for memory at each key that it compares or moves.
-    let digest: Int
 
-    package init(_ topic: FeedTopic) { self.init(startOf: Array(topic.description.utf8)) }
-    fileprivate init(startOf bytes: [UInt8]) {
-        var hasher = Hasher()
-        bytes.withUnsafeBytes { bytes in
-            hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: bytes.prefix { $0 != Self.end }))
-        }
-        (storage, digest) = (bytes, hasher.finalize())
-    }
+    fileprivate init(startOf bytes: [UInt8]) { storage = bytes }
 
     package var bytes: ArraySlice<UInt8> { storage[..<(storage.firstIndex(of: Self.end) ?? storage.count)] }
 
-    package static func == (a: PackedTopic, b: PackedTopic) -> Bool { a.digest == b.digest && a.bytes == b.bytes }
-    package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+    /// Stands for the topic in tables. The hash has a secret key, so no peer can make two that are equal.
+    package var digest: Int {
+        var hasher = Hasher()
+        bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+        return hasher.finalize()
+    }
 
     /// The last part of a topic.
     fileprivate static func node<Topic: BidirectionalCollection<UInt8>>(in topic: Topic) -> Topic.SubSequence {
         let parts = topic.dropLast()
         return parts[(parts.lastIndex(of: UInt8(ascii: "/")).map(parts.index(after:)) ?? parts.endIndex)...]
     }
+}
+
+extension FeedTopic {
+    /// The same as that of its packed form.
+    package var digest: Int { PackedTopic(startOf: Array(description.utf8)).digest }
 }
 
 /// The JSON of an event without its numbers and without the name of its node.
