@@ -363,8 +363,7 @@ let tests: [Target] = [
     .tests(
         .services, "HeartbeatRelayTests",
         [
-            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiPlatform",
-            "PhiReceivingService",
+            "HeartbeatPublisher", "PhiAccrual", "PhiEventLoop", "PhiEvents", "PhiHeartbeatRelay", "PhiReceivingService",
             "PhiTestSupport", "PhiZeroMQ", .logging,
         ]),
     // Other tests import it for its `SimulatedService`.

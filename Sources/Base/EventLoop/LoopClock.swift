@@ -10,7 +10,6 @@ package struct LoopClock: Sendable {
 
     package init(virtual: (any VirtualClock)?) { self.virtual = virtual }
 
-    package var isOfSystem: Bool { virtual == nil }
     package var now: Instant { virtual?.now ?? MonotonicClock.now }
 }
 

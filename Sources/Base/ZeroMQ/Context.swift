@@ -7,27 +7,19 @@ import Synchronization
 /// drops what it has not sent, unless it has a linger, and ending takes no longer than the longest linger.
 package final class Context: Sendable {
     nonisolated(unsafe) let handle: UnsafeMutableRawPointer  // libzmq's contexts, unlike its sockets, are thread safe
-    /// Nil unless a second I/O thread serves the sockets that call `Socket.useReader`, and no others.
-    package let readerNumber: Int32?
     private let namesGiven = Atomic<UInt64>(0)
 
     /// - Parameters:
     ///   - ioThreads: One is enough for about a gigabyte per second; 0 for `inproc://` alone.
     ///   - maximumSockets: Nil keeps libzmq's 1023. Connections do not count; a monitor counts twice.
-    ///   - readerNumber: Adds the reader to one I/O thread. The names of libzmq's threads begin with this number.
     /// - Throws: `createContext`, naming the parameter that libzmq rejects.
-    package init(ioThreads: Int32 = 1, maximumSockets: Int32? = nil, readerNumber: Int32? = nil) throws(ZeroMQError) {
+    package init(ioThreads: Int32 = 1, maximumSockets: Int32? = nil) throws(ZeroMQError) {
         guard let handle = zmq_ctx_new() else {
             throw ZeroMQError(code: zmq_errno(), operation: .createContext)
         }
         self.handle = handle
-        self.readerNumber = readerNumber
         try set(ZMQ_BLOCKY, to: 0, "ZMQ_BLOCKY 0")
         try set(ZMQ_IO_THREADS, to: ioThreads, "ioThreads \(ioThreads)")
-        if let readerNumber {
-            try set(ZMQ_IO_THREADS, to: 2, "a reader")
-            try set(ZMQ_THREAD_NAME_PREFIX, to: readerNumber, "readerNumber \(readerNumber)")
-        }
         if let maximumSockets {
             try set(ZMQ_MAX_SOCKETS, to: maximumSockets, "maximumSockets \(maximumSockets)")
         }

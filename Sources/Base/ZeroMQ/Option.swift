@@ -38,9 +38,6 @@ extension Socket {
         handle.maximumSize = bytes
     }
 
-    /// Leaves later binds and connects to the context's reader, if it has one.
-    package borrowing func useReader() { handle.useThread(1) }
-
     borrowing func value(of option: Option) throws(ZeroMQError) -> Int32 {
         var (value, size) = (Int32(0), MemoryLayout<Int32>.size)
         let result = uninterrupted { zmq_getsockopt(handle.pointer, option.number, &value, &size) }

@@ -24,14 +24,6 @@ package final class SocketHandle {
         // The value is valid, so this fails only in a context that was shut down, which the next call reports.
         var interval = HandshakeInterval.current
         _ = uninterrupted { zmq_setsockopt(pointer, ZMQ_HANDSHAKE_IVL, &interval, MemoryLayout<Int32>.size) }
-        useThread(0)
-    }
-
-    /// Chooses the I/O thread of later binds and connects, if the context has a reader.
-    func useThread(_ index: UInt64) {
-        guard context?.readerNumber != nil else { return }
-        var mask: UInt64 = 1 << index
-        _ = uninterrupted { zmq_setsockopt(pointer, ZMQ_AFFINITY, &mask, MemoryLayout<UInt64>.size) }
     }
 
     /// For a call of libzmq.

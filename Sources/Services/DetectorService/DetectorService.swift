@@ -53,9 +53,7 @@ package final class DetectorService: Service {
         let clocks = configuration.cluster.name == nil ? clocks : agreedClock.correcting(clocks)
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, clocks: clocks, driver: .thread, logger: logger)
-        let (context, delivered) = (
-            try source?.context ?? ReaderRests.makeContext(), source?.agent?.delivered ?? DeliveredBytes()
-        )
+        let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
         authenticator = try Authenticator(for: access, in: context)
         let eventSockets = try EventSockets(
             events: configuration.events, control: configuration.control, replies: configuration.limits.replies,

@@ -35,7 +35,7 @@ package final class HeartbeatRelay: Service {
     /// - Throws: `InvalidRelay`, or `ZeroMQError` for an endpoint that cannot be used; then nothing is left running.
     package init(_ configuration: Configuration, access: AccessControl = .localOnly, logger: Logger) throws {
         if let reason = configuration.mistake { throw InvalidRelay(reason: reason) }
-        let context = try ReaderRests.makeContext()
+        let context = try Context()
         authenticator = try Authenticator(for: access, in: context)
         let receiver = try NodeListener(
             .xsubscribe, at: access.secured(configuration.from, as: .heartbeats), reporting: .acceptFailed, in: context
@@ -50,7 +50,6 @@ package final class HeartbeatRelay: Service {
         self.published = published
         let run = RelayRun(
             receiver: receiver, resets: resets, senders: senders, gather: configuration.gather,
-            readerRests: ReaderRests(of: context),
             published: published, delivered: delivered, access: access, logger: logger, stop: stopping)
         thread = try ServiceThread(name: "phi-relay", owning: run, until: stopping) { try $0.run() }
     }

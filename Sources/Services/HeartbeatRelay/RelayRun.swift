@@ -32,7 +32,6 @@ struct RelayRun: ~Copyable {
     private let resetSlot: Int
     private let senders: [RelaySender]
     private var rests: RestRule
-    private let readerRests: ReaderRests?
     private let published: PublishedCounts
     private let delivered: DeliveredBytes
     /// Received in this turn, by descriptor, while this is counted.
@@ -56,7 +55,6 @@ struct RelayRun: ~Copyable {
 
     init(
         receiver: consuming NodeListener, resets: Mailbox<Void>, senders: [RelaySender], gather: Duration,
-        readerRests: ReaderRests?,
         published: PublishedCounts, delivered: DeliveredBytes, access: AccessControl, logger: Logger, stop: WakeUp
     ) {
         loop = EventLoop(until: stop)
@@ -66,8 +64,7 @@ struct RelayRun: ~Copyable {
         self.receiver = receiver
         (self.resets, gate, audit) = (resets, RelayGate(access), access.audit)
         (self.senders, self.published, self.delivered, self.logger) = (senders, published, delivered, logger)
-        rests = RestRule(longest: gather - ReaderRests.lead(before: gather), at: MonotonicClock.now)
-        self.readerRests = readerRests
+        rests = RestRule(longest: gather, at: MonotonicClock.now)
         counts = published.counts.withLock { $0 }
     }
 
@@ -81,7 +78,6 @@ struct RelayRun: ~Copyable {
             if !receiver.isBound { _ = receiver.bindAgain(at: now) }
             try forwardSubscriptions(at: now)
             restEnd = rests.rest(after: try forward(at: now), since: now)
-            if let restEnd { readerRests?.follow(ReaderRests.Schedule(following: now..<restEnd, wakeUp: nil)) }
             if !receiver.areConnectionsQuiet { try logRefusals(at: now) }
             if loop.isStopped { break }
         }

@@ -38,7 +38,7 @@ package final class LocalProber: Service {
     package init(_ plan: ProbePlan, keptIn directory: String?, logger: Logger) throws {
         // A prober that has not started is never behind.
         let progress = SourceProgress(at: Instant(nanoseconds: .max))
-        source = LocalSource(context: try ReaderRests.makeContext(), endpoint: "inproc://probes", progress: progress)
+        source = LocalSource(context: try Context(), endpoint: "inproc://probes", progress: progress)
         file = directory.map { TargetFile(path: "\($0)/targets", logger: logger) }
         nameFile = directory.map { NameFile(in: $0, logger: logger) }
         self.logger = logger

@@ -8,9 +8,7 @@ extension Socket {
     {
         // A SUB socket never drops. It pushes back, and the publisher then drops the newest messages. A connection may carry one
         // node or a swarm of thousands, whose burst has to fit while the service is not scheduled.
-        let socket = try receiver(kind, liveness, queue: 4096, maximumSize: HeartbeatFrame.maximumSize, in: context)
-        socket.useReader()
-        return socket
+        try receiver(kind, liveness, queue: 4096, maximumSize: HeartbeatFrame.maximumSize, in: context)
     }
 
     /// Opens a socket that many peers send to, and that drops the connections of peers that vanished.

@@ -1,7 +1,6 @@
 #define _GNU_SOURCE
 #undef _FORTIFY_SOURCE  // it would define recv too
 #include "listener_hooks.h"
-#include "reader_rests.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -28,7 +27,6 @@ void phi_judge_connections(phi_admission (*judge)(int, int *)) { present_judge =
 
 __attribute__((visibility("default"))) int accept4(int listener, __SOCKADDR_ARG address, socklen_t *size, int flags) {
     int connection = (int)syscall(SYS_accept4, listener, address.__sockaddr__, size, flags);
-    if (connection >= 0) phi_note_work_left();  // libzmq accepts one connection in each round
     phi_admission (*judge)(int, int *) = present_judge;
     if (connection < 0 || !judge) return connection;
     phi_admission admission = judge(listener, &connection);
@@ -44,7 +42,6 @@ __attribute__((visibility("default"))) int accept4(int listener, __SOCKADDR_ARG 
 
 __attribute__((visibility("default"))) ssize_t recv(int descriptor, void *buffer, size_t size, int flags) {
     ssize_t count = recvfrom(descriptor, buffer, size, flags, NULL, NULL);
-    if (count == (ssize_t)size) phi_note_work_left();  // and it reads one buffer of each connection
     if (count <= 0 || descriptor >= MAX_DESCRIPTORS || !unread[descriptor]) return count;
     uint32_t admitted = atomic_exchange(&unread[descriptor], 0);
     if (admitted != inode(descriptor) || *(const uint8_t *)buffer == FIRST_BYTE_OF_GREETING) return count;

@@ -42,7 +42,7 @@ extension Detection {
     struct Drain {
         /// Whether everything was received that had arrived when the turn began.
         var isComplete = true
-        /// What waited in the system's queues when the turn began: of the `largestConnections`, and because of a rest.
+        /// What waited in the system's queues of the `largestConnections` when the turn began.
         var unread: [UnreadBytes] = []
         /// The openings and closings since the last turn. It may be nil if there were none, unless it `awaitsConnections`.
         var connections: [Connections.Change]?

@@ -90,8 +90,8 @@ struct Detection: ~Copyable {
 
     // MARK: Sleeping
 
-    /// The time in which the heartbeat sockets are left alone; nil if the sleep is no rest.
-    var rest: Range<Instant>? { turn.restEnd.map { awake..<$0 } }
+    /// Until when the sleep leaves the heartbeat sockets alone; nil if it does not.
+    var restEnd: Instant? { turn.restEnd }
 
     /// - Parameter otherWork: When the caller has work of its own.
     /// - Returns: When to wake if nothing arrives.

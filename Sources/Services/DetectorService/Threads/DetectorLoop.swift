@@ -22,7 +22,6 @@ struct DetectorLoop: ~Copyable {
     private let source: LocalSource?
     private let queueReader: SystemQueueReader
     private var loop: EventLoop
-    private let readerRests: ReaderRests?
     private let requestSlot: Int
     private let pingSlot: Int
     private let callSlot: Int
@@ -60,7 +59,6 @@ struct DetectorLoop: ~Copyable {
         sockets.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.loop = loop
-        readerRests = links.clocks.monotonic.isOfSystem ? ReaderRests(of: context) : nil
         self.detection = detection
         self.sockets = sockets
         self.recording = recording
@@ -78,8 +76,7 @@ struct DetectorLoop: ~Copyable {
         defer { recording.finish(&detection.fleet) }
         while true {
             let wakeUp = detection.sleep(otherWork: hosts.due)
-            if let rest = detection.rest { readerRests?.follow(ReaderRests.Schedule(following: rest, wakeUp: wakeUp)) }
-            try loop.wait(until: wakeUp, restingUntil: detection.rest?.upperBound)
+            try loop.wait(until: wakeUp, restingUntil: detection.restEnd)
             detection.wake(sourceProgress: source?.progress.instant)
             if loop.isStopped { return carryOut(detection.stop()) }
             if mustReset || !sockets.isBound { renewSocket() }
@@ -97,7 +94,6 @@ struct DetectorLoop: ~Copyable {
     private mutating func receive() throws(ZeroMQError) -> Detection.Drain {
         let isDeciding = detection.beginReceiving(callsReadUntil: links.calls.readUntil)
         var drain = Detection.Drain()
-        if isDeciding, let unread = readerRests?.end() { drain.unread.append(unread) }
         for descriptor in detection.largestConnections {
             guard let positions = queueReader.unreadBytes(descriptor) else { continue }
             drain.unread.append(UnreadBytes(connection: descriptor, positions: positions))
