@@ -35,7 +35,7 @@ from harness import (
 
 CHOICES = {
     "sender": ("beat", "http", "python", "lines", "relay", "probe", "prober"),
-    "fault": ("kill", "freeze", "end"),
+    "fault": ("kill", "freeze", "stop", "end"),
     "outage": ("none", "detector", "relay", "prober"),
 }
 SETUPS = [
@@ -75,10 +75,14 @@ SETUPS = [
     "fault=freeze sender=probe every=10 nodes=1",
     "fault=freeze sender=probe every=10 nodes=3 dead=3",
     "fault=freeze sender=prober every=10 nodes=3 dead=3",
+    "fault=kill loop=8",
+    "fault=stop loop=8",
+    "fault=stop nodes=3 dead=3",
 ]
 STALL = 40  # s
 RECOVERY = STALL + 5  # s; a node that has been up for so long has made up for its stall
 RESTARTS_APART = 100  # s
+UP_IN_LOOP = 2  # s
 MAX_DELAY = 900  # s
 MAX_TRIALS = 24  # side by side; with 80, the detectors on two cores were seconds late
 HTTP_NODE = """
@@ -107,7 +111,7 @@ class Setup:
     # python: one process for the nodes that die, with a connection for each. lines: 'phi beat --lines', with one connection for them.
     # probe, prober: a web server that the detector, or 'phi probe', checks.
     sender: str = "beat"
-    fault: str = "kill"  # SIGKILL, SIGSTOP, or the end of the input of lines; halfway between two heartbeats of the first node
+    fault: str = "kill"  # SIGKILL, SIGSTOP, SIGTERM, or the end of the input of lines; halfway between two heartbeats of the first node
     nodes: int = 5
     dead: int = 1  # the first nodes die
     groups: int = 1  # the nodes join them in turn
@@ -115,6 +119,7 @@ class Setup:
     age: int = 30  # heartbeats before the first fault
     stalls: int = 0  # so often before the death, the first node of each group in turn stalls for STALL seconds
     restarts: int = 0  # so often before the death, the first node is killed and started again
+    loop: float = 0  # s; again and again, the first node starts after so long, and fails after UP_IN_LOOP seconds
     outage: str = "none"  # this program is killed together with the nodes
     back: float = 0  # s; when that program starts again, or 0 for never
     config: str = ""  # the detector's configuration file
@@ -135,6 +140,8 @@ class Setup:
             raise ValueError("'dead' and 'groups' must be from 1 to 'nodes', and 'every' above 0")
         if setup.outage not in ("none", "detector", setup.sender):
             raise ValueError(f"'outage={setup.outage}' needs 'sender={setup.outage}'")
+        if setup.loop and (setup.fault not in ("kill", "stop") or setup.dead > 1):
+            raise ValueError("'loop' needs 'fault=kill' or 'fault=stop', and one dead node")
         if setup.fault == "end" and setup.sender != "lines":
             raise ValueError("'fault=end' needs 'sender=lines'")
         return setup
@@ -226,7 +233,14 @@ class Trial:
             assert program.stdin
             program.stdin.close()
         else:
-            program.send_signal(signal.SIGKILL if self.setup.fault == "kill" else signal.SIGSTOP)
+            program.send_signal({"kill": signal.SIGKILL, "freeze": signal.SIGSTOP, "stop": signal.SIGTERM}[self.setup.fault])
+
+    def loop_until_alert(self, death: float) -> None:
+        while not self.alerts(death, "node") and time.time() < death + MAX_DELAY:
+            time.sleep(self.setup.loop)
+            self.start_node(self.names[0])
+            time.sleep(UP_IN_LOOP)
+            self.fail(self.programs[self.names[0]])
 
     def measure(self) -> str:
         """The first node's timeout, the first suspicion, and each alert until the outage is over, in seconds after the death."""
@@ -245,11 +259,16 @@ class Trial:
         if setup.outage != "none" and setup.back:
             time.sleep(setup.back)
             self.services[setup.outage].start()
-        until("an alert", lambda: any(at > setup.back for at, _ in self.alerts(death, "node", "domain")), seconds=MAX_DELAY)
+        if setup.loop:
+            self.loop_until_alert(death)
+        until("an alert", lambda: any(at > setup.back for at, _ in self.alerts(death, "node", "domain", "group")), seconds=MAX_DELAY)
+        alerts = "; ".join(f"{at:5.1f}  {headline[:60]}" for at, headline in self.alerts(death, "node", "domain", "group", "blind"))
+        suspicion = "none" if setup.fault == "stop" else f"{self.first_suspicion(death) - death:.1f}"
+        return f"{first['levels']['suspect']['threshold_seconds']:9.1f}{suspicion:>11}  {alerts}"
+
+    def first_suspicion(self, death: float) -> float:
         log = self.services["detector"].program.lines
-        suspicion = until("a suspicion", lambda: next((at for at, line in log if at > death and '"message":"node suspected"' in line), None))
-        alerts = "; ".join(f"{at:5.1f}  {headline[:60]}" for at, headline in self.alerts(death, "node", "domain", "blind"))
-        return f"{first['levels']['suspect']['threshold_seconds']:9.1f}{suspicion - death:11.1f}  {alerts}"
+        return until("a suspicion", lambda: next((at for at, line in log if at > death and '"message":"node suspected"' in line), None))
 
     def alerts(self, death: float, *kinds: str) -> list[tuple[float, str]]:
         file = self.run.folder / "alerts"
