@@ -68,7 +68,7 @@ import Testing
             let row = "| \(names) | `\(preset.spec)` |"
             #expect(page.contains(row), "docs/reference/detectors.md needs this row: \(row)")
         }
-        let quality = try String(contentsOf: Self.root.appending(path: "docs/explanation/quality.md"), encoding: .utf8)
+        let quality = try String(contentsOf: Self.root.appending(path: "docs/internals/evaluation.md"), encoding: .utf8)
         let names = quality.matches(of: /\| `([a-z-]+)` \| \d/).map { String($0.output.1) }
         #expect(names == DetectorRegistry.compared.map(\.name))
     }
