@@ -67,6 +67,14 @@ import Testing
         #expect(try StoryWorld(Story(faults: [loop, restarts])).play(until: 750) == [])
     }
 
+    @Test(.tags(.slow)) func `but a hold does not last for the detector's whole downtime`() throws {
+        let blips = Fault(part: .relay, kind: .crash, start: 100, down: 8, up: 52, times: 5)
+        let downtime = Fault(part: .detector, kind: .crash, start: 346, down: 270)
+        let world = try StoryWorld(Story(faults: [blips, downtime]))
+        #expect(try world.play(until: 750) == [])
+        #expect(Self.firing(in: world, "critical") == [], "\(world.summaries)")
+    }
+
     @Test(.tags(.slow), arguments: troubles) func `also if the detector keeps restarting`(faults: [Fault]) throws {
         let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: 39, times: 15)
         #expect(try StoryWorld(Story(faults: faults + [restarts])).play(until: 750) == [])

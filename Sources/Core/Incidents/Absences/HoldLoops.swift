@@ -75,12 +75,12 @@ struct HoldLoops: Sendable {
         return loops[source]?.absences
     }
 
-    /// A start releases all holds, so the absence that was under way has lasted until now.
+    /// No one has seen the end of the absence that was under way. It counts until now, but for no longer than a usual hold.
     mutating func restore(_ loop: Loop, of source: Source, awaySince: Instant?, wait: Duration, at now: Instant) {
         loops[source] = loop
         loops[source]?.awaySince = awaySince
+        if let awaySince { end(source, wait: wait, at: min(now, awaySince + .nanoseconds(HoldRule().maxDuration))) }
         timers[source] = now
-        end(source, wait: wait, at: now)
     }
 
     /// A source whose state may have changed.
