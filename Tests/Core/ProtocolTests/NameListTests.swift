@@ -56,5 +56,7 @@ import Testing
 
     @Test(arguments: ["", ",", " ", "!"]) func `selects nothing with an empty list`(text: String) {
         #expect(!NodeSelection(groups: [text]).admits(group: "web"))
+        #expect(
+            NodeSelection(groups: [text]).mayBeNamed(in: Array("e1/".utf8)[...]), "only a plain name rules a topic out")
     }
 }

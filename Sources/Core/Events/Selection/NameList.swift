@@ -19,7 +19,7 @@ package struct NameList: Hashable, Sendable {
         text = lists.isEmpty ? nil : lists.joined(separator: ",")
         included = items.filter { !Self.isExclusion($0) }
         excluded = items.filter(Self.isExclusion).map { String($0.dropFirst()).trimmedSetting }
-        isPlain = items == lists && items.count == 1 && !items[0].utf8.contains(where: Self.isSign)
+        isPlain = items == lists && items.count == 1 && !items[0].isEmpty && !items[0].utf8.contains(where: Self.isSign)
     }
 
     /// Names are bytes, so two lists that only look alike differ.

@@ -86,20 +86,17 @@ extension WatchedFleet {
         -> (page: [NodeGlance], next: Int?)
     {
         func isWanted(_ node: NodeIdentity) -> Bool { selection.map { isSelected(node, by: $0) } ?? true }
-        guard let common = sharing?.nodes else {
-            return detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
-        }
+        var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
+        guard let common = sharing?.nodes else { return (page, next) }
         guard cursor >= NodeGlance.firstForeignSlot else {
-            var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
             for (index, glance) in page.enumerated() {
                 page[index].state = common[glance.identity]?.state(atLevel: 0, own: glance.state) ?? glance.state
             }
             return (page, next ?? NodeGlance.firstForeignSlot)
         }
         let slots = (0..<common.slotCount).dropFirst(cursor - NodeGlance.firstForeignSlot).prefix(limit)
-        var page: [NodeGlance] = []
         for (index, slot) in slots.enumerated() {
-            guard let node = common.node(slot), !detector.hasName(node.key), isWanted(node.identity) else { continue }
+            guard let node = common.node(slot), isWanted(node.identity), !detector.hasName(node.key) else { continue }
             let state = node.state(
                 atLevel: 0, own: pauses.pause(of: node.identity, labels: node.labels, at: now) == nil ? .new : .paused)
             let timeout = node.levels[0].timeout.map { Int64(saturating: $0 * 1e9) }
