@@ -10,7 +10,7 @@ import struct
 import sys
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import ClassVar, NamedTuple
 
@@ -25,6 +25,7 @@ from served import HTTPDetector
 # The limits notice a further 150 bytes per node, and one more allocation or system call per heartbeat. If a change needs more,
 # say in its commit message what that pays for.
 MAX_BYTES_PER_NODE = 2450
+MAX_BYTES_PER_GONE_NODE = 2350
 MAX_ALLOCATIONS_PER_HEARTBEAT = 0.2
 MAX_ALLOCATIONS_PER_EVENT = {"detector": 36, "watcher": 21}
 MAX_CALLS_PER_BATCHED_HEARTBEAT = 0.5
@@ -96,6 +97,12 @@ class CountedDetector(Detector):
         for sequence in range(3):
             self.receive([heartbeat(f"web/node-{number}", sequence) for number in numbers])
 
+    def add_pods_that_leave(self, numbers: range) -> None:
+        for start in numbers[::500]:
+            pods = {f"shop/checkout-7d9f8b6c5d-{number:06x}": f'{{"host":"machine-{number % 97}"}}'.encode() for number in range(start, start + 500)}
+            for sequence, flags in enumerate((0, 0, 0, GOODBYE)):
+                self.receive([heartbeat(name, sequence, flags=flags, labels=labels) for name, labels in pods.items()])
+
 
 def compact(nodes: int, sequences: range) -> list[bytes]:
     return [heartbeat(f"web/node-{number}", sequence, labels=None) for sequence in sequences for number in range(nodes)]
@@ -104,19 +111,29 @@ def compact(nodes: int, sequences: range) -> list[bytes]:
 def memory(run: Run) -> None:
     """the bytes that each further node holds"""
     detector = CountedDetector(run)
+    expect_memory(run, detector, detector.add_nodes, 3000, MAX_BYTES_PER_NODE)
+
+
+def gone(run: Run) -> None:
+    """the bytes that each further pod holds after its goodbye"""
+    detector = CountedDetector(run, "--state=state")
+    # With fewer nodes, the inputs that a detector keeps for 'phi tune --what-if' would count too.
+    expect_memory(run, detector, detector.add_pods_that_leave, 24_000, MAX_BYTES_PER_GONE_NODE)
+
+
+def expect_memory(run: Run, detector: CountedDetector, add: Callable[[range], None], nodes: int, limit: int) -> None:
     # Tables double their size, so the numbers of nodes lie a factor of two apart.
-    nodes = 3000
-    detector.add_nodes(range(nodes))
+    add(range(nodes))
     time.sleep(6)  # the thread that computes availability takes its events every five seconds
     before = detector.heap().bytes
-    detector.add_nodes(range(nodes, 2 * nodes))
+    add(range(nodes, 2 * nodes))
     # Queues of events empty, and the event log gives memory back, some seconds after a burst.
     for _ in range(20):
         time.sleep(6)
-        if (each := (detector.heap().bytes - before) / nodes) <= MAX_BYTES_PER_NODE:
+        if (each := (detector.heap().bytes - before) / nodes) <= limit:
             break
     print(f"  {each:.0f} bytes per node")
-    run.expect(each <= MAX_BYTES_PER_NODE, f"at most {MAX_BYTES_PER_NODE} bytes per node")
+    run.expect(each <= limit, f"at most {limit} bytes per node")
 
 
 def allocations(run: Run) -> None:
@@ -243,4 +260,4 @@ def churn(run: Run) -> None:
 
 
 run = Run(__doc__)
-run.main(memory, allocations, events, system_calls, *[] if run.short else [churn])
+run.main(memory, allocations, events, system_calls, *[] if run.short else [gone, churn])

@@ -73,7 +73,7 @@ package struct AvailabilityBook: Sendable {
         case .restarted(let node, let incarnation, let held):
             if held > 0 { noteHeldOutage(of: node, since: incarnation, for: held, before: time) }
             if nodes[node] == nil { missing.noteRestart(of: node, from: incarnation) }
-            if let labels = event.labels { nodes[node]?.labels = labels }
+            if let labels = event.labels { nodes[node]?.labels = labelPool.shared(labels) }
         case .evidence(let change, let node): suspicions.apply(change, of: node, at: time)
         case .paused(let node, let length):
             suspicions.apply(.closed, of: node, at: time)
@@ -110,7 +110,7 @@ package struct AvailabilityBook: Sendable {
         let isForgotten = transition.to == .forgotten
         if transition.dropsNode || !isForgotten { timeline.droppedAt = transition.dropsNode ? event.at : nil }
         if isForgotten { timeline.pauses.remove(from: event.at) }
-        if let labels = event.labels, !isForgotten || !labels.isEmpty { timeline.labels = labels }
+        if let labels = event.labels, !isForgotten || !labels.isEmpty { timeline.labels = labelPool.shared(labels) }
         nodes[transition.node] = timeline
     }
 

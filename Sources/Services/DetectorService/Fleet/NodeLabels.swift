@@ -14,25 +14,23 @@ struct NodeLabels: Sendable {
 
     /// Continues with the labels of an earlier run: a node that died before the detector restarted announces nothing.
     init(of nodes: some Sequence<NodeFacts>) {
-        for facts in nodes { self[facts.node] = pool.shared(facts.labels ?? [:]) }
+        for facts in nodes { self[facts.node] = facts.labels ?? [:] }
     }
 
     subscript(identity: NodeIdentity) -> [String: String] {
         get { labels[identity.hashValue] ?? [:] }
-        set { labels[identity.hashValue] = newValue.isEmpty ? nil : newValue }
+        set { labels[identity.hashValue] = newValue.isEmpty ? nil : pool.shared(newValue) }
     }
 
     /// Those of the nodes that these events are about.
     func of(_ events: [Event]) -> NodeLabels {
         var found = NodeLabels()
         guard !labels.isEmpty else { return found }
-        for case let node? in events.lazy.map(\.subject) { found[node] = self[node] }
+        for case let node? in events.lazy.map(\.subject) { found.labels[node.hashValue] = labels[node.hashValue] }
         return found
     }
 
-    mutating func apply(_ announcement: NodeAnnouncement) {
-        self[announcement.identity] = pool.shared(announcement.labels)
-    }
+    mutating func apply(_ announcement: NodeAnnouncement) { self[announcement.identity] = announcement.labels }
     mutating func forget(_ identity: NodeIdentity) { self[identity] = [:] }
 }
 

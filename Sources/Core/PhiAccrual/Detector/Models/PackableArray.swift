@@ -14,8 +14,16 @@ struct PackableArray<Element: Sendable>: Sendable {
 
     var count: Int { rowOfIndex.count }
 
-    /// A copy of the element, which stays packed if it is.
-    subscript(index: Int) -> Element { packed[index]?.unpacked ?? rows[Int(rowOfIndex[index])] }
+    /// A packed element stays packed.
+    subscript(index: Int) -> Element {
+        _read {
+            if rowOfIndex[index] == Self.noRow, let value = packed[index] {
+                yield value.unpacked
+            } else {
+                yield rows[Int(rowOfIndex[index])]
+            }
+        }
+    }
 
     @inline(always) subscript(row row: Int) -> Element {
         _read { yield rows[row] }
@@ -70,8 +78,8 @@ struct PackableArray<Element: Sendable>: Sendable {
         rowOfIndex[index] = Self.noRow
         rows.removeLast()
         indexOfRow.removeLast()
-        guard rows.capacity > 4 * rows.count + 64 else { return }
-        var smaller = [Element](reservingForRandomAccess: 2 * rows.count)
+        guard rows.capacity > 2 * rows.count + 64 else { return }
+        var smaller = [Element](reservingForRandomAccess: rows.count + rows.count / 4)
         smaller += rows
         rows = smaller
     }

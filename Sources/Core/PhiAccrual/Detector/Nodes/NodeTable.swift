@@ -90,8 +90,7 @@ struct NodeTable: Sendable {
         keys.remove(records[slot].key)
         groups.leave(slot, records[slot].group)
         carriers.remove(slot)
-        fill(slot, with: Self.noNode, NodeColdState())
-        models.pack(slot)
+        vacate(slot)
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
@@ -120,7 +119,10 @@ struct NodeTable: Sendable {
         keys.shrink()
     }
 
-    private static var noNode: WatchedNode { WatchedNode(key: NodeKey(rawValue: 0)) }
+    private mutating func vacate(_ slot: Int) {
+        fill(slot, with: WatchedNode(key: NodeKey(rawValue: 0)), NodeColdState())
+        models.pack(slot)
+    }
 
     /// Gives a slot this state and a new model. The slot may be the one behind the last.
     private mutating func fill(_ slot: Int, with record: WatchedNode, _ coldState: NodeColdState) {
@@ -301,7 +303,7 @@ struct NodeTable: Sendable {
     }
 
     /// Adds the next slot of a checkpoint, which is free.
-    mutating func restoreVacantSlot() { fill(slots.count, with: Self.noNode, NodeColdState()) }
+    mutating func restoreVacantSlot() { vacate(slots.count) }
 
     func writeModel(_ slot: Int, to writer: inout BinaryWriter) {
         models.write(at: place(of: slot), under: effectivePolicies(slot), to: &writer)

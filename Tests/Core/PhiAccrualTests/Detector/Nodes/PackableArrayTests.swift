@@ -8,9 +8,11 @@ import Testing
     private typealias Value = SIMD64<UInt32>
 
     private func value(using random: inout SplitMix64) -> Value {
-        let share = [0, 0.1, 0.9, 1].randomElement(using: &random) ?? 0
-        return Value(
-            (0..<Value.scalarCount).map { _ in random.chance(share) ? .random(in: 1...(.max), using: &random) : 0 })
+        let shares: [Double] = [0, 0.1, 0.9, 1]
+        let share = shares[Int.random(in: shares.indices, using: &random)]
+        var value = Value.zero
+        for word in value.indices where random.chance(share) { value[word] = UInt32(truncatingIfNeeded: random.next()) }
+        return value
     }
 
     @Test(arguments: seeds(20, quickly: 4)) func `keeps each value`(seed: UInt64) throws {
@@ -49,6 +51,13 @@ import Testing
         for _ in 0..<1000 { array.append(.one) }
         for index in 0..<990 { array.pack(index) }
         #expect(array.rows.capacity < 200)
+    }
+
+    @Test func `can pack the default model`() {
+        var array = PackableArray<AdaptiveModel>()
+        array.append(AdaptiveModel(.init()))
+        array.pack(0)
+        #expect(array.rows.isEmpty)
     }
 
     @Test func `leaves an element as it is that has references`() {
