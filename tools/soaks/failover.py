@@ -26,7 +26,7 @@ class Site:
     def __init__(self, run: Run, on_close: str = "300ms") -> None:
         self.namespace = Namespace(run)
         self.detector = Detector(
-            run, f"--on-close={on_close}", name=on_close, endpoints={"heartbeats": f"tcp://127.0.0.1:{PORT}"},
+            run, f"--on-close={on_close}", f"--state=state-{on_close}", name=on_close, endpoints={"heartbeats": f"tcp://127.0.0.1:{PORT}"},
             launcher=["nsenter", f"--net={self.namespace.path}", run.phi])
         prioritise(self.detector.program.pid)
         self.transitions = run.transitions(self.detector.at["events"])
