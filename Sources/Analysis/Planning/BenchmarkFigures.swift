@@ -21,12 +21,12 @@ package enum BenchmarkFigures {
     }
 
     /// The row `phi` of `tools/bench --direct --nodes N`.
-    package static let direct = Curve([(100, 93), (1_000, 42), (9_000, 17)])
+    package static let direct = Curve([(100, 183), (1_000, 50), (9_000, 22)])
     /// The row `phi behind it`. The last point is that of `tools/bench --fleet 1000000`.
-    package static let relayed = Curve([(100, 101), (1_000, 40), (9_000, 7), (1_000_000, 1)])
+    package static let relayed = Curve([(100, 187), (1_000, 58), (9_000, 11), (1_000_000, 1)])
 
     /// libzmq's buffers. They reach this size after 512 messages.
-    package static let bytesPerConnection = 56_400.0
+    package static let bytesPerConnection = 58_100.0
     /// The peak of `tools/bench --start`, with a margin for a busy machine, on which more events wait.
     package static let bytesPerNode = 4_000.0
     /// The program, and the heartbeats that it keeps for `phi tune --what-if`.
