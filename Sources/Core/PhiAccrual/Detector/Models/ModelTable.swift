@@ -125,7 +125,7 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
 
     // MARK: Questions
 
-    func outlook(at place: ModelPlace) -> Outlook { outlook(of: models[place.slot], at: place) }
+    func outlook(at place: ModelPlace) -> Outlook { models.withElement(place.slot) { outlook(of: $0, at: place) } }
 
     @inline(always) private func outlook(of model: borrowing Model, at place: ModelPlace) -> Outlook {
         var infeasibleLevels: UInt8 = 0
@@ -141,23 +141,24 @@ struct ModelTable<Model: ArrivalModel>: Sendable {
 
     func timeout(ofLevel level: Int, at place: ModelPlace) -> Nanoseconds? {
         assert(level < levelCount, "another level would read the row of another node")
-        return models[place.slot].timeout(under: rules[Int(place.plan), level], in: levels[place.slot, level])
+        return models.withElement(place.slot) {
+            $0.timeout(under: rules[Int(place.plan), level], in: levels[place.slot, level])
+        }
     }
 
     func basis(ofLevel level: Int, at place: ModelPlace) -> TimeoutBasis { Model.basis(of: levels[place.slot, level]) }
 
     func limits(ofLevel level: Int, at place: ModelPlace) -> TimeoutLimits {
         rules.withRow(Int(place.plan)) { rules in
-            models[place.slot].limits(ofLevel: level, under: rules, in: levels[place.slot, level])
+            models.withElement(place.slot) { $0.limits(ofLevel: level, under: rules, in: levels[place.slot, level]) }
         }
     }
 
     func history(_ slot: Int) -> (samples: Int, latenessOfLast: Nanoseconds) {
-        let model = models[slot]
-        return (model.samples, model.latenessOfLast)
+        models.withElement(slot) { ($0.samples, $0.latenessOfLast) }
     }
 
-    func phi(_ slot: Int, after silence: Nanoseconds) -> Double? { models[slot].phi(after: silence) }
+    func phi(_ slot: Int, after silence: Nanoseconds) -> Double? { models.withElement(slot) { $0.phi(after: silence) } }
 
     mutating func isPhiSurelyBelowOne(_ slot: Int, after silence: Nanoseconds) -> Bool {
         models[row: models.unpack(slot)].isPhiSurelyBelowOne(after: silence)

@@ -14,15 +14,13 @@ struct PackableArray<Element: Sendable>: Sendable {
 
     var count: Int { rowOfIndex.count }
 
-    /// A packed element stays packed.
-    subscript(index: Int) -> Element {
-        _read {
-            if rowOfIndex[index] == Self.noRow, let value = packed[index] {
-                yield value.unpacked
-            } else {
-                yield rows[Int(rowOfIndex[index])]
-            }
-        }
+    /// A copy of the element, which stays packed if it is.
+    subscript(index: Int) -> Element { packed[index]?.unpacked ?? rows[Int(rowOfIndex[index])] }
+
+    /// The same without a copy, unless the element is packed.
+    @inline(always) func withElement<Result>(_ index: Int, _ body: (borrowing Element) -> Result) -> Result {
+        let row = rowOfIndex[index]
+        return row == Self.noRow ? body(self[index]) : body(rows[Int(row)])
     }
 
     @inline(always) subscript(row row: Int) -> Element {
