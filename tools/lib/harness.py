@@ -4,6 +4,7 @@ import json
 import os
 import random
 import resource
+import signal
 import socket
 import subprocess
 import threading
@@ -63,6 +64,12 @@ class Program(subprocess.Popen[str]):
         if line.startswith("{"):
             return dict(json.loads(line))
         return dict(field.split("=", 1) for field in line.split() if "=" in field)
+
+    def send_signal(self, sig: int) -> None:
+        """After SIGSTOP, waits until every thread has stopped. On a busy machine, some work on for a while."""
+        super().send_signal(sig)
+        if sig == signal.SIGSTOP and self.returncode is None:
+            os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def stop(self) -> int:
         """Sends SIGTERM, and returns the exit status."""
