@@ -37,7 +37,9 @@ extension ControlFrame {
         case .overview(let overview):
             self.init(id: id, do: .overview, to: .all(overview.nodes))
             (listing.order, limit) = (overview.order.rawValue, overview.limit)
-            if overview.needsReview { listing.review = true }
+        case .review(let nodes):
+            self.init(id: id, do: .overview, to: .all(nodes))
+            listing.review = true
         case .groups(let cursor, let limit):
             self.init(id: id, do: .groups)
             (self.cursor, self.limit) = (cursor, limit)

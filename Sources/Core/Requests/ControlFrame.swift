@@ -27,7 +27,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         package var fields: [String]?
         /// `overview`: what the nodes are sorted by.
         package var order: String?
-        /// `overview`: whether to add the review.
+        /// `overview`: whether to give the review in place of the totals.
         package var review: Bool?
     }
     /// An integer that is returned with the reply; 0 if the request has none.

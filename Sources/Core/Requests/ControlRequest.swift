@@ -26,6 +26,7 @@ package enum DetectorRequest: Hashable, Sendable {
     case nodes(from: Int, limit: Int)
     case matchingNodes(NodeFilter, from: Int, limit: Int)
     case overview(OverviewRequest)
+    case review(NodeSelection)
     case groups(from: Int, limit: Int)
     case node(NodeIdentity)
     case explain(NodeIdentity)
@@ -194,9 +195,9 @@ extension ControlFrame {
             return .detector(.nodes(from: cursor ?? 0, limit: boundedLimit))
         case .overview:
             let order = try OverviewRequest.Order(listing.order ?? "worst", as: "order")
-            var request = OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)
-            request.needsReview = listing.review ?? false
-            return .detector(.overview(request))
+            let nodes = try selection(labels: labels ?? [])
+            if listing.review == true { return .detector(.review(nodes)) }
+            return .detector(.overview(OverviewRequest(order: order, nodes: nodes, limit: boundedLimit)))
         case .groups: return .detector(.groups(from: max(0, cursor ?? 0), limit: boundedLimit))
         case .events: return .events(try query(.all))
         case .snapshot: return .events(try query(.snapshot))

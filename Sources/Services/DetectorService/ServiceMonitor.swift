@@ -97,7 +97,7 @@ package struct ServiceMonitor: Sendable {
         OverviewAnswer, FleetCells?
     )? {
         await reply(within: Self.requestTimeout) { deliver in
-            let survey = OverviewSurvey(request, cells: cells) { overview, cells, _ in
+            let survey = OverviewSurvey(request, cells: cells) { overview, cells in
                 deliver((overview, cells))
                 return nil
             }

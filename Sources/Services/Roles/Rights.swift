@@ -67,7 +67,8 @@ extension ControlRequest {
         if case .backup = self { return .backup }
         guard case .detector(let request) = self else { return .read }
         switch request {
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest:
+        case .status, .nodes, .matchingNodes, .overview, .review, .groups, .node, .explain, .policies, .whatIf,
+            .suggest:
             return .read
         case .tune: return .tune
         case .pause, .resume: return .pause

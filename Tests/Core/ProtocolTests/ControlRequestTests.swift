@@ -75,6 +75,7 @@ import Testing
             #"{"do":"pause","id":0,"nodes":"lab/b-*","seconds":60,"until_heard":true}"#,
             .detector(.pause(pause(.all(NodeSelection(patterns: [pattern("lab/b-*")])), untilHeard: .seconds(60))))
         ),
+        (#"{"do":"overview","group":"lab","id":0,"review":true}"#, .detector(.review(NodeSelection(groups: ["lab"])))),
         (#"{"do":"suggest","group":"lab","id":0}"#, .detector(.suggest(NodeSelection(groups: ["lab"])))),
         (#"{"do":"wait","id":0,"limit":5,"since":3}"#, .events(EventQuery(.news, since: 3, epoch: nil, limit: 5))),
         (

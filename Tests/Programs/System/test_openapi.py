@@ -13,8 +13,8 @@ from programs import ROOT, need
 from served import HTTPDetector, Listener
 
 # These are written as JSON, but only for ZeroMQ.
-NOT_SERVED = ("BackupAnswer", "Beacon", "ControlFrame", "ControlReply", "DegradedNode", "FleetReview", "MembersPage", "RecordAnswer")
-KEYS_NOT_SERVED = {"NodesAnswer": {"others"}, "OverviewAnswer": {"review"}}
+NOT_SERVED = ("BackupAnswer", "Beacon", "ControlFrame", "ControlReply", "DegradedNode", "FleetReview", "MembersPage", "RecordAnswer", "ReviewAnswer")
+KEYS_NOT_SERVED = {"NodesAnswer": {"others"}}
 NODE_SECRET = "728b3763-ea80-4113-9fc0-f49b3adf226a"
 GROUP_SECRET = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 SETTINGS = """

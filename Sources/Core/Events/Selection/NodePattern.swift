@@ -6,8 +6,8 @@ import PhiPlatform
 package struct NodePattern: Hashable, Sendable, CustomStringConvertible {
     package let description: String
     /// Nil: any group.
-    private let group: String?
-    private let name: String
+    private let group: Glob?
+    private let name: Glob
 
     /// In bytes: the longest name with every byte escaped. The time of a match grows with it.
     private static let maxLength = 257
@@ -27,24 +27,39 @@ package struct NodePattern: Hashable, Sendable, CustomStringConvertible {
             )
         }
         description = text
-        (group, name) = (parts.count == 2 ? parts[0] : nil, parts[parts.count - 1])
+        (group, name) = (parts.count == 2 ? Glob(parts[0]) : nil, Glob(parts[parts.count - 1]))
     }
 
     package func matches(group: String?, node: String?) -> Bool {
         guard let node, let group else { return false }
-        return fnmatch(name, node, 0) == 0 && admits(group: group)
+        return name.matches(node) && admits(group: group)
     }
 
     /// The pattern that matches only this node.
     package init(only node: NodeIdentity) {
-        group = NameList.escaping(node.group)
-        name = NameList.escaping(node.name)
-        description = "\(NameList.escaping(node.group))/\(name)"
+        group = Glob(NameList.escaping(node.group))
+        name = Glob(NameList.escaping(node.name))
+        description = "\(NameList.escaping(node.group))/\(name.text)"
     }
 
     /// Whether a node of this group could match.
-    package func admits(group: String) -> Bool { self.group.map { fnmatch($0, group, 0) == 0 } ?? true }
+    package func admits(group: String) -> Bool { self.group?.matches(group) ?? true }
 
     /// Whether the text has a wildcard.
     package static func hasWildcard(_ text: String) -> Bool { text.contains { "*?[".contains($0) } }
+}
+
+/// One half of a pattern. Most are plain names, which need only a comparison.
+private struct Glob: Hashable, Sendable {
+    let text: String
+    private let isPlain: Bool
+
+    init(_ text: String) {
+        self.text = text
+        isPlain = !text.utf8.contains(where: NameList.isSign)
+    }
+
+    func matches(_ name: String) -> Bool {
+        isPlain ? name == text && name.utf8.elementsEqual(text.utf8) : fnmatch(text, name, 0) == 0
+    }
 }

@@ -1,6 +1,13 @@
 import PhiAccrual
 
-/// What `phi status` says about a selection, and only a look at all nodes can show.
+/// Answer to `overview` with `review`.
+package struct ReviewAnswer: Codable, Hashable, Sendable {
+    /// Nil from a detector that ignores this field of the request.
+    package var review: FleetReview?
+    package init(_ review: FleetReview) { self.review = review }
+}
+
+/// What `phi status` says about a selection, and only a look at other nodes can show.
 package struct FleetReview: Codable, Hashable, Sendable {
     /// Those of the selection, the worst first.
     package var degraded: [DegradedNode]

@@ -9,8 +9,6 @@ package struct OverviewRequest: Hashable, Sendable {
     /// Which nodes are listed. All nodes are counted.
     package var nodes: NodeSelection
     package var limit: Int
-    /// Whether the answer has a `FleetReview`, which takes longer.
-    package var needsReview = false
 
     package static let maxLimit = 200
 
@@ -74,13 +72,11 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     /// Numbers of selected nodes: all, and those that need attention.
     package var selected = 0, problems = 0
     package var nodes: [Row] = []
-    /// Nil unless it was requested.
-    package var review: FleetReview?
 
     package init(at: Timestamp) { self.at = at }
     private enum CodingKeys: String, CodingKey {
         case at, epoch, sequence, headline, incidents, summary, warnings, states, mistakes, selected, problems, nodes
-        case receivers, review
+        case receivers
         case budgetPerDay = "budget_per_day"
     }
 

@@ -67,13 +67,13 @@ struct StatusCommand: AsyncParsableCommand {
         var client = try ControlClient(anyOf: detectors.controls(with: keys))
         while watch {
             do {
-                try print(report(from: &client, in: state, listsAll: listsAll || json))
+                try print(ownReport(from: &client))
             } catch let error as NoAnswer {
                 Console.note("\(error)")
             }
             try await Task.sleep(for: .seconds(2))
         }
-        let report = try report(from: &client, in: state, listsAll: listsAll || json)
+        let report = try ownReport(from: &client)
         try print(report)
         if report.lacksSelection { throw try noMatch() }
         if needsAttention(report) { throw ExitCode(1) }
@@ -117,6 +117,15 @@ struct StatusCommand: AsyncParsableCommand {
         try StatusReport(of: nodes.selection, in: states, listsAll: listsAll, from: &client, within: timeout)
     }
 
+    private func ownReport(from client: inout ControlClient) throws -> StatusReport {
+        var report = try report(from: &client, in: state, listsAll: listsAll || json)
+        if Console.isTerminal, !json {
+            report.overview =
+                try client.request(.overview(OverviewRequest(limit: 1)), within: timeout) as OverviewAnswer
+        }
+        return report
+    }
+
     /// Who asks for a node by its name or state wants to see it.
     private var listsAll: Bool { all || !nodes.all.node.isEmpty || !state.isEmpty }
 
@@ -157,9 +166,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines.append("… and \(counted(report.degraded.count - degraded.count, "more degraded node"))")
         }
         let text = TerminalText(hasUnicode: Terminal.hasUnicode)
-        if Console.isTerminal,
-            let headline = report.overview.flatMap({ TopHeadline(overview: $0, text: text).lines().first })
-        {
+        if let headline = report.overview.flatMap({ TopHeadline(overview: $0, text: text).lines().first }) {
             let selectsAll = (try? nodes.selection.selectsAll) ?? true
             lines.insert(selectsAll ? headline : "whole fleet: \(headline)", at: 0)
         }

@@ -22,7 +22,9 @@ struct StatusReport: Encodable {
     var warnings: [String] = []
     /// Whether the user has selected nodes, and the detector knows none of them.
     var lacksSelection = false
-    /// It has the verdict on the whole fleet.
+    /// The names of the receivers that get none of the selected nodes.
+    var unconcerned: [String] = []
+    /// It has the verdict on the whole fleet. Only a terminal shows that.
     var overview: OverviewAnswer?
 
     private enum CodingKeys: String, CodingKey { case degraded, dropped, incidents, nodes, service, warnings }
@@ -66,11 +68,10 @@ extension StatusReport {
     private mutating func addReview(
         of selection: NodeSelection, from client: inout ControlClient, within timeout: Duration
     ) throws {
-        var request = OverviewRequest(nodes: selection, limit: 1)
-        request.needsReview = true
-        overview = try client.request(.overview(request), within: timeout) as OverviewAnswer
-        warnings = (overview?.review?.unmatched ?? []) + (service.advice ?? [])
-        degraded = overview?.review?.degraded ?? []
+        let review = (try client.request(.review(selection), within: timeout) as ReviewAnswer).review
+        warnings = (review?.unmatched ?? []) + (service.advice ?? [])
+        degraded = review?.degraded ?? []
+        unconcerned = review?.unconcerned ?? []
         // Without `others`, each node that is asked for is in `nodes`.
         guard others.isEmpty, !degraded.isEmpty else { return }
         let listed = Set(nodes.map { [$0.group, $0.node] })
@@ -99,9 +100,7 @@ extension StatusReport {
         switch Problem.Kind(rawValue: problem.kind) {
         case .hold: (service.holds ?? []).contains { $0 == "all" || groups.contains($0) }
         case .receiver:
-            (service.receivers ?? []).contains {
-                $0.failure != nil && overview?.review?.unconcerned.contains($0.name) != true
-            }
+            (service.receivers ?? []).contains { $0.failure != nil && !unconcerned.contains($0.name) }
         case .refusedSender, .sharedName, .reload, .roles, .expiringKey: problem.node != nil
         case .address, .overload, .store, .limit, .cluster, .gossip, .incident, nil: true
         }

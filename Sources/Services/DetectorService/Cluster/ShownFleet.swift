@@ -82,10 +82,9 @@ package struct ShownNode: Sendable {
 // The whole fleet in the answers of one detector: first the nodes that it watches, and then those of the others.
 
 extension WatchedFleet {
-    func glances(from cursor: Int, limit: Int, at now: Instant, of selection: NodeSelection? = nil)
+    func glances(from cursor: Int, limit: Int, at now: Instant, where isWanted: (NodeIdentity) -> Bool = { _ in true })
         -> (page: [NodeGlance], next: Int?)
     {
-        func isWanted(_ node: NodeIdentity) -> Bool { selection.map { isSelected(node, by: $0) } ?? true }
         var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now, where: isWanted)
         guard let common = sharing?.nodes else { return (page, next) }
         guard cursor >= NodeGlance.firstForeignSlot else {

@@ -87,9 +87,10 @@ struct BulkChange: Sendable {
             return page.filter { !windows.selections(containing: $1, labels: fleet.labels[$1]).isEmpty }
         }
         guard let states else { return page.filter { fleet.isSelected($0.identity, by: selection) } }
-        return fleet.glances(from: cursor, limit: Self.nodesPerStep, at: now, of: selection).page
-            .filter { states.contains($0.state) }
-            .map { ($0.key, $0.identity) }
+        let glances = fleet.glances(from: cursor, limit: Self.nodesPerStep, at: now) {
+            fleet.isSelected($0, by: selection)
+        }
+        return glances.page.filter { states.contains($0.state) }.map { ($0.key, $0.identity) }
     }
 
     private func selectedDropped(in fleet: borrowing WatchedFleet, at now: Instant) -> [DroppedNode] {

@@ -2,10 +2,10 @@ import PhiAccrual
 import PhiEvents
 import PhiRequests
 
-/// A request that glances at every node, some in each turn of the detector loop.
+/// A request that glances at many nodes, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {
-    /// The nodes that its pages have; nil for all.
-    var wanted: NodeSelection? { get }
+    /// Whether its next page should have this node. A name costs much less than a glance.
+    func wants(_ node: NodeIdentity, in fleet: borrowing WatchedFleet) -> Bool
     /// - Parameter cursor: The first of the `LongRequests.slotsPerPage` slots that the page covers.
     /// - Returns: The slot at which the survey ends early; nil if it needs more nodes.
     mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
@@ -15,18 +15,16 @@ protocol FleetSurvey: Sendable {
 }
 
 extension FleetSurvey {
-    var wanted: NodeSelection? { nil }
+    func wants(_ node: NodeIdentity, in fleet: borrowing WatchedFleet) -> Bool { true }
 }
 
 /// Counts all nodes, and keeps the first ones in some order.
 struct OverviewSurvey: FleetSurvey {
     private typealias Candidate = (score: Double, glance: NodeGlance)
     private let request: OverviewRequest
-    private let deliver: @Sendable (OverviewAnswer, FleetCells?, ReviewSurvey?) -> BackgroundJob?
+    private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
     /// The nodes that incidents call down.
     var downNodes: Set<NodeKey> = []
-    /// Nil unless the request needs a review.
-    var review: ReviewSurvey?
     private var cells: FleetCells?
     private var states = StateCounts()
     private var conditions = [Int](repeating: 0, count: NodeCondition.allCases.count)
@@ -44,7 +42,7 @@ struct OverviewSurvey: FleetSurvey {
     ///   - deliver: Runs on the feed's thread, and returns what would take too long there.
     init(
         _ request: OverviewRequest, cells: FleetCells? = nil,
-        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?, ReviewSurvey?) -> BackgroundJob?
+        deliver: @escaping @Sendable (OverviewAnswer, FleetCells?) -> BackgroundJob?
     ) {
         (self.request, self.cells, self.deliver) = (request, cells?.next, deliver)
     }
@@ -57,9 +55,7 @@ struct OverviewSurvey: FleetSurvey {
             let condition = glance.condition(downNodes: downNodes)
             count(glance, condition)
             cells?.add(glance, condition) { fleet.presentLabels(of: glance.identity) }
-            let isSelected = selectsAll || fleet.isSelected(glance.identity, by: request.nodes)
-            review?.add(glance, isSelected: isSelected, in: fleet)
-            guard isSelected else { continue }
+            guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
             selected += 1
             let urgency = Self.urgency(of: glance, condition)
             if urgency > 0 { problems += 1 }
@@ -148,7 +144,7 @@ struct OverviewSurvey: FleetSurvey {
                     if condition == .down { row.isDown = true }
                     overview.nodes.append(row)
                 }
-                return deliver(overview, cells, review)
+                return deliver(overview, cells)
             })
     }
 }

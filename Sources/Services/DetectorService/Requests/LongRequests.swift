@@ -85,9 +85,10 @@ struct LongRequests {
     ) {
         var (cursor, now) = (first, clocks.now)
         let limit = now + .microseconds(150)
-        let selection = survey.wanted
         while now < limit {
-            let (page, next) = fleet.glances(from: cursor, limit: Self.slotsPerPage, at: now, of: selection)
+            let (page, next) = fleet.glances(from: cursor, limit: Self.slotsPerPage, at: now) {
+                survey.wants($0, in: fleet)
+            }
             let end = survey.add(page, from: cursor, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, at: now, &effects) }
             (cursor, now) = (next, clocks.now)

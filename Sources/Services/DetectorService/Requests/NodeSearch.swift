@@ -19,7 +19,9 @@ struct NodeSearch: FleetSurvey {
         self.sink = sink
     }
 
-    var wanted: NodeSelection? { filter.nodes.selectsAll ? nil : filter.nodes }
+    func wants(_ node: NodeIdentity, in fleet: borrowing WatchedFleet) -> Bool {
+        fleet.isSelected(node, by: filter.nodes)
+    }
 
     mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     {

@@ -61,7 +61,9 @@ extension DetectorRequest {
         case .forgetInStates(let selection, let states):
             ("forget \(selection), if \(states.map(\.rawValue).sorted().joined(separator: " or "))", .everyone)
         case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: nil
+        case .status, .nodes, .matchingNodes, .overview, .review, .groups, .node, .explain, .policies, .whatIf,
+            .suggest:
+            nil
         }
     }
 }

@@ -116,16 +116,11 @@ struct RequestHandler {
         case .groups(let offset, let limit):
             try longRequests.begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
         case .overview(let request):
-            var survey = OverviewSurvey(request) { overview, _, survey in
-                .answer([sink]) {
-                    var overview = overview
-                    overview.review = survey?.review
-                    return try WireJSON.encode(overview)
-                }
-            }
+            var survey = OverviewSurvey(request) { overview, _ in .answer([sink]) { try WireJSON.encode(overview) } }
             survey.downNodes = down.keys
-            if request.needsReview { survey.review = ReviewSurvey(of: request.nodes, filters, fleet.detector.policies) }
             try longRequests.begin(survey)
+        case .review(let nodes):
+            try longRequests.begin(ReviewSurvey(of: nodes, filters, fleet.detector.policies, to: sink))
         case .node(let identity):
             guard let node = fleet.describe(identity, key: NodeKey(of: identity), at: now) else {
                 throw ControlError(unknown: identity)

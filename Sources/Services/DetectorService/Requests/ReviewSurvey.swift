@@ -35,49 +35,69 @@ private struct FilterParts: Sendable {
     var all: [NodeSelection] { [whole] + lists.joined() + exclusions }
 
     /// About the whole selection, or else about single items.
-    /// - Parameter matched: The selections that match a node.
-    func warnings(of owner: String, matched: Set<NodeSelection>) -> [String] {
+    /// - Parameter unmatched: The selections that match no node.
+    func warnings(of owner: String, unmatched: SelectionTable<Void>) -> [String] {
+        func isUnmatched(_ part: NodeSelection) -> Bool { unmatched[part] != nil }
         let items = lists.flatMap { items in
-            let unmatched = items.filter { !matched.contains($0) }
+            let idle = items.filter(isUnmatched)
             // If no item matches, the list has matched as one name with a comma.
-            return unmatched.count < items.count ? unmatched : []
+            return idle.count < items.count ? idle : []
         }
-        let unmatched = matched.contains(whole) ? exclusions.filter { !matched.contains($0) } + items : [whole]
-        return unmatched.map { "\(owner) names \($0), which matches no node" }
+        let parts = isUnmatched(whole) ? [whole] : exclusions.filter(isUnmatched) + items
+        return parts.map { "\(owner) names \($0), which matches no node" }
     }
 }
 
-/// Collects the facts of a `FleetReview`, some nodes at a time.
-struct ReviewSurvey: Sendable {
+/// Collects the facts of a `FleetReview`. It needs the groups of the selection, and one node for each filter.
+struct ReviewSurvey: FleetSurvey {
     private let asked: FilterParts
-    /// Without the whole selection, which the overview compares with each node anyway.
-    private let askedParts: SelectionTable<Void>
-    private var hasSelectedNode = false
     private let filters: ConfiguredFilters
+    private let sink: ReplySink
+    private var hasSelectedNode = false
     /// The nodes with a policy of their own at the first level. They are not degraded, whatever their timeout is.
     private var exempt: Set<NodeIdentity> = []
-    private var matched: Set<NodeSelection> = []
+    /// The parts of the configured filters and of the selection that no node has matched so far.
+    private var unmatched: SelectionTable<Void>
     /// The configured selections that match a selected node.
     private var concerned: Set<NodeSelection> = []
     private var peers: [DegradedNode.Peer] = []
 
-    init(of selection: NodeSelection, _ filters: ConfiguredFilters, _ policies: PolicyTable) {
+    init(of selection: NodeSelection, _ filters: ConfiguredFilters, _ policies: PolicyTable, to sink: ReplySink) {
         asked = FilterParts(selection)
-        askedParts = SelectionTable(asked.all.filter { $0 != selection })
         self.filters = filters
+        self.sink = sink
+        unmatched = filters.parts
+        // `hasSelectedNode` stands for the whole selection.
+        for part in asked.all where part != selection { unmatched[part] = () }
         for entry in policies.entries where entry.level == 0 {
             if case .node(let node) = entry.origin.scope { exempt.insert(node) }
         }
     }
 
-    mutating func add(_ glance: NodeGlance, isSelected: Bool, in fleet: borrowing WatchedFleet) {
+    func wants(_ node: NodeIdentity, in fleet: borrowing WatchedFleet) -> Bool {
+        asked.whole.admits(group: node.group) || fleet.isSelected(node, by: asked.whole)
+            || !Self.selections(in: unmatched, containing: node, in: fleet).isEmpty
+    }
+
+    private static func selections(
+        in table: SelectionTable<Void>, containing node: NodeIdentity, in fleet: borrowing WatchedFleet
+    ) -> [NodeSelection] {
+        table.isEmpty ? [] : table.selections(containing: node, labels: fleet.presentLabels(of: node))
+    }
+
+    mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
+    {
+        for glance in page { add(glance, in: fleet) }
+        return nil
+    }
+
+    private mutating func add(_ glance: NodeGlance, in fleet: borrowing WatchedFleet) {
         let node = glance.identity
-        if isSelected { hasSelectedNode = true }
-        if !askedParts.isEmpty || !filters.parts.isEmpty {
-            let labels = fleet.presentLabels(of: node)
-            let configured = filters.parts.selections(containing: node, labels: labels)
-            matched.formUnion(configured + askedParts.selections(containing: node, labels: labels))
-            if isSelected { concerned.formUnion(configured) }
+        let isSelected = fleet.isSelected(node, by: asked.whole)
+        for part in Self.selections(in: unmatched, containing: node, in: fleet) { unmatched[part] = nil }
+        if isSelected {
+            hasSelectedNode = true
+            concerned.formUnion(Self.selections(in: filters.parts, containing: node, in: fleet))
         }
         guard glance.state == .trusted, !glance.isForeign, let timeout = glance.timeout, let interval = glance.expected,
             isSelected || asked.whole.admits(group: node.group), !exempt.contains(node),
@@ -88,16 +108,22 @@ struct ReviewSurvey: Sendable {
         peers.append(peer)
     }
 
+    func answer(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet, at now: Instant, _ effects: inout Detection.Effects
+    ) {
+        effects.jobs.append(.answer([sink]) { try WireJSON.encode(ReviewAnswer(review)) })
+    }
+
     /// It sorts each group, so it belongs in a background job.
-    var review: FleetReview {
+    private var review: FleetReview {
         // A filter may be meant for nodes that are still to come, so these are no problems.
-        var unmatched = filters.receivers.flatMap {
-            FilterParts($0.filter).warnings(of: "the receiver \($0.name)", matched: matched)
+        var warnings = filters.receivers.flatMap {
+            FilterParts($0.filter).warnings(of: "the receiver \($0.name)", unmatched: unmatched)
         }
-        unmatched += filters.windows.flatMap { $0.warnings(of: "a maintenance window", matched: matched) }
-        if hasSelectedNode { unmatched += asked.warnings(of: "the command", matched: matched.union([asked.whole])) }
+        warnings += filters.windows.flatMap { $0.warnings(of: "a maintenance window", unmatched: unmatched) }
+        if hasSelectedNode { warnings += asked.warnings(of: "the command", unmatched: unmatched) }
         return FleetReview(
-            degraded: DegradedNode.all(among: peers), unmatched: unmatched,
+            degraded: DegradedNode.all(among: peers), unmatched: warnings,
             unconcerned: filters.receivers.filter { !concerned.contains($0.filter) }.map(\.name))
     }
 }

@@ -18,10 +18,12 @@ struct TuningSurvey: FleetSurvey {
     /// The replays that judge the suggestions of one answer read so many inputs at most. That takes a fraction of a second.
     private static let replayedBytes = 4 << 20
 
+    func wants(_ node: NodeIdentity, in fleet: borrowing WatchedFleet) -> Bool { selection.admits(group: node.group) }
+
     mutating func add(_ page: [NodeGlance], from cursor: Int, in fleet: borrowing WatchedFleet, at now: Instant) -> Int?
     {
         var nodes: [TunedNode] = []
-        for glance in page where !glance.isForeign && selection.admits(group: glance.identity.group) {
+        for glance in page where !glance.isForeign {
             let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)
             nodes.append(TunedNode(glance, in: fleet.detector, isSelected: isSelected))
         }

@@ -68,7 +68,9 @@ struct OperatorLog {
             metadata["nodes"] = "\(selection)"
             metadata["state"] = "\(states.map(\.rawValue).sorted().joined(separator: ","))"
         case .record(let isOn): metadata["on"] = "\(isOn)"
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: return
+        case .status, .nodes, .matchingNodes, .overview, .review, .groups, .node, .explain, .policies, .whatIf,
+            .suggest:
+            return
         }
         metadata["from"] = address.map { "\($0)" }
         logger.info("operator request", metadata: metadata)

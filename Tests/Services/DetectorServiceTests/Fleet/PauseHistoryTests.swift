@@ -41,7 +41,8 @@ private final class PauseHistory {
             case .resume: self = .resume
             case .forget, .forgetInStates: self = .forget
             case .tune: self = .tune
-            case .status, .nodes, .matchingNodes, .groups, .overview, .node, .explain, .policies, .whatIf, .suggest,
+            case .status, .nodes, .matchingNodes, .groups, .overview, .review, .node, .explain, .policies, .whatIf,
+                .suggest,
                 .record:
                 self = .question
             }

@@ -53,6 +53,10 @@ private struct MixedFleet {
         return try #require(try inbox.answer(Answer.self))
     }
 
+    func review(of selection: NodeSelection) throws -> FleetReview {
+        try #require((try answer(to: .review(selection)) as ReviewAnswer).review)
+    }
+
     func pages(_ filter: NodeFilter) throws -> [NodesAnswer] {
         var pages: [NodesAnswer] = []
         while let cursor = pages.isEmpty ? 0 : pages[pages.count - 1].cursor {
@@ -126,9 +130,7 @@ private let selections = [
                     duration: .seconds(60))
             }
         }
-        var request = OverviewRequest(nodes: NodeSelection(groups: ["g1,g7"]), limit: 1)
-        request.needsReview = true
-        let review = try #require((try fleet.answer(to: .overview(request)) as OverviewAnswer).review)
+        let review = try fleet.review(of: NodeSelection(groups: ["g1,g7"]))
         #expect(
             review.unmatched
                 == [
@@ -137,6 +139,35 @@ private let selections = [
                 ]
                 .map { "\($0), which matches no node" })
         #expect(review.unconcerned == ["g0"])
+    }
+
+    @Test func `names a filter exactly if no node matches it, whichever nodes are asked for`() throws {
+        // Some of these names, groups, and zones do not exist.
+        var random = SplitMix64(seed: 6)
+        func selection() -> NodeSelection {
+            let number = Int.random(in: 0..<400, using: &random)
+            let zone = LabelPattern(name: "zone", value: "z\(number % 3)")
+            return NodeSelection(
+                groups: random.chance(0.5) ? ["g\(number % 4)"] : [],
+                names: NameList([["n\(number)", "g\(number % 5)/n\(number)", "n\(number)*"][number % 7 % 3]]),
+                labels: random.chance(0.3) ? [zone] : [])
+        }
+        let filters = (0..<40).map { _ in selection() }
+        let schedule = try CronSchedule(parsing: "0 0 29 2 *")
+        let fleet = try MixedFleet(seed: 6) { configuration in
+            configuration.maintenance = filters.map {
+                MaintenanceWindow(nodes: $0, schedule: schedule, duration: .seconds(60))
+            }
+        }
+        let nodes = try fleet.nodes()
+        func isIdle(_ filter: NodeSelection) -> Bool {
+            !nodes.contains { filter.contains(group: $0.group, node: $0.node, labels: $0.labels) }
+        }
+        let expected = filters.filter(isIdle).map { "a maintenance window names \($0), which matches no node" }
+        #expect((5...35).contains(expected.count))
+        for asked in selections + (0..<20).map({ _ in selection() }) {
+            #expect(try fleet.review(of: asked).unmatched == expected, "\(asked)")
+        }
     }
 
     @Test func `pauses each node of many windows that begin together, and no other`() throws {
