@@ -55,19 +55,6 @@ package struct FirstHeartbeats: Hashable, Sendable {
     }
 }
 
-/// What to find in the history.
-package struct HistoryQuery: Hashable, Sendable {
-    /// Unix nanoseconds: from this instant on, and before the second one.
-    package var since: Int64
-    package var until: Int64
-    /// Only entries after this one; 0 for all.
-    package var after: Int64
-
-    package init(since: Int64, until: Int64 = .max, after: Int64 = 0) {
-        (self.since, self.until, self.after) = (since, until, after)
-    }
-}
-
 /// How long and how much is kept. The stricter bound applies.
 package struct HistoryBounds: Hashable, Sendable {
     /// In nanoseconds.
@@ -135,16 +122,6 @@ extension Database {
                 .integer(lastOfHistory().bytes - bounds.size),
             ])
     }
-
-    /// - Parameter limit: Number of entries that are read.
-    func history(matching query: HistoryQuery, limit: Int) throws -> [HistoryEntry] {
-        try select(
-            "SELECT * FROM history WHERE (at, id) > (?, ?) AND at < ? ORDER BY at, id LIMIT ?",
-            [
-                .number(query.after > 0 ? query.since : query.since.subtractingSaturated(1)),
-                .number(query.after > 0 ? query.after : Int64.max), .number(query.until), .number(limit),
-            ])
-    }
 }
 
 extension PackedEvent {
@@ -169,14 +146,6 @@ extension HistoryEntry: StoredRow {
 }
 
 extension StateStore {
-    /// Entries of the history in order of time, at most `limit`. For the next ones, ask from the last one's `at` on, and after its
-    /// `id`. Events of the log are not among them.
-    package func history(matching query: HistoryQuery, limit: Int) throws(StoreError) -> [HistoryEntry] {
-        var entries: [HistoryEntry] = []
-        try perform { file in entries = try file.read { try $0.history(matching: query, limit: limit) } }
-        return entries
-    }
-
     /// The next entries in the order in which they were added, and the id to continue after; nil after the last one.
     package func history(after id: Int64, limit: Int) throws(StoreError) -> (entries: [HistoryEntry], last: Int64)? {
         var page: (entries: [HistoryEntry], last: Int64)?

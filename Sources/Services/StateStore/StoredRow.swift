@@ -129,10 +129,13 @@ extension Database {
     }
 
     /// The rows of a query for all columns of a table.
-    /// - Throws: `StoreDamage` if one has a wrong checksum.
-    func select<Value: StoredRow>(_ sql: String, _ parameters: [StoredValue]) throws -> [Value] {
+    /// - Throws: `StoreDamage` if one that is wanted has a wrong checksum.
+    func select<Value: StoredRow>(
+        _ sql: String, _ parameters: [StoredValue], where isWanted: (Row) -> Bool = { _ in true }
+    ) throws -> [Value] {
         var values: [Value] = []
         try run(sql, parameters) { row in
+            guard isWanted(row) else { return }
             if let value = Value(reading: row) { return values.append(value) }
             if !row.isIntact() { throw StoreDamage("a row has a wrong checksum") }
         }

@@ -1,6 +1,7 @@
 import PhiAccrual
 import PhiEvents
 import PhiStateStore
+import PhiTestSupport
 import Testing
 
 @Suite struct `The history in the state store` {
@@ -32,7 +33,7 @@ import Testing
             try store.append(Array(events[start..<min(events.count, start + 100)]))
             try store.checkpointAll()
         }
-        let entries = try store.history(matching: HistoryQuery(since: 0), limit: 100)
+        let entries = try store.history(matching: HistoryQuery(since: 0), limit: 100).entries
         #expect(entries.map(\.at) == [1] + [5, 5, 6, 6, 7, 7].map { $0 * 1_000_000_000 })
         #expect(entries.first?.firstHeartbeats == 0 && entries.first?.json == events[0].json)
         // Each event is in the history or still in the log.
@@ -62,14 +63,53 @@ import Testing
         try store.append(times.enumerated().map { Self.event(UInt64($0 + 1), at: $1) })
         for number in 8...100 as ClosedRange<UInt64> { try store.append([Self.event(number, at: 1000)]) }
         try store.checkpointAll()
-        var (found, query) = ([Int64](), HistoryQuery(since: 20, until: 50))
-        while true {
-            let page = try store.history(matching: query, limit: 2)
-            found += page.map(\.at)
-            guard let last = page.last else { break }
-            (query.since, query.after) = (last.at, last.id)
+        let pages = try Self.pages(of: HistoryQuery(since: 20, until: 50), in: store, limit: 2)
+        #expect(pages.joined().map(\.at) == [20, 20, 20, 30, 40])
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func `finds each entry of a selection, and reads no other one for a plain name`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        let scratch = Scratch()
+        let (store, _) = try scratch.open(keeping: 1)
+        let events = (1...600 as ClosedRange<UInt64>).map { sequence in
+            let group = random.chance(0.02) ? "web-2" : random.chance(0.5) ? "web" : "db"
+            return Self.event(sequence, group: group, at: .random(in: 0..<100, using: &random))
         }
-        #expect(found == [20, 20, 20, 30, 40])
+        try store.append(events)
+        for number in 601...700 as ClosedRange<UInt64> { try store.append([Self.event(number, at: 1000)]) }
+        try store.checkpointAll()
+        let plain =
+            ["web-2", "web", "none"].map { NodeSelection(groups: [$0]) }
+            + ["n12", "web/n456", "db/n456"].map { NodeSelection(names: NameList([$0])) }
+        let others = [NodeSelection(), NodeSelection(groups: ["!web"]), NodeSelection(names: NameList(["n1*,db/n7"]))]
+        for selection in plain + others {
+            var query = HistoryQuery(
+                since: .random(in: 0..<10, using: &random), until: .random(in: 90...100, using: &random))
+            query.nodes = selection
+            let limit = Int.random(in: 1...20, using: &random)
+            let pages = try Self.pages(of: query, in: store, limit: limit)
+            func isSelected(_ topic: FeedTopic) -> Bool {
+                selection.contains(group: topic.names.group, node: topic.names.node, labels: [:])
+            }
+            let inPeriod = events.filter { (query.since..<query.until).contains($0.at) }
+                .sorted { ($0.at, $0.sequence) < ($1.at, $1.sequence) }
+            let found = pages.joined().map(\.topic)
+            #expect(found.filter(isSelected) == inPeriod.map(\.topic).filter(isSelected), "\(selection)")
+            #expect(others.contains(selection) || found.allSatisfy(isSelected), "\(selection)")
+            #expect(pages.allSatisfy { $0.count < 2 * limit } && inPeriod.count <= pages.count * limit * 10)
+        }
+    }
+
+    private static func pages(of query: HistoryQuery, in store: StateStore, limit: Int) throws -> [[HistoryEntry]] {
+        var pages: [[HistoryEntry]] = []
+        var query = query
+        while true {
+            let finds = try store.history(matching: query, limit: limit)
+            pages.append(finds.entries)
+            guard let next = finds.next else { return pages }
+            query = next
+        }
     }
 
     @Test func `is bounded by age and by size`() throws {
@@ -82,7 +122,7 @@ import Testing
                 try store.append([Self.event(number, at: Int64(number) * Self.day, padding: 1000)])
                 try store.checkpoint()
             }
-            let entries = try store.history(matching: HistoryQuery(since: 0), limit: 1000)
+            let entries = try store.history(matching: HistoryQuery(since: 0), limit: 1000).entries
             #expect((kept - 1...kept + 1).contains(entries.count), "\(entries.count)")
             #expect(entries.count + (try store.events(before: .max)).count < 150)
         }
@@ -97,7 +137,7 @@ import Testing
         let (next, found) = try scratch.open(boot: "two", at: 5000)  // the machine stopped
         #expect(found.events == [])
         try next.append([Self.event(1, at: 2)])
-        #expect(try next.history(matching: HistoryQuery(since: 0), limit: 10).map(\.at) == [1])
-        #expect(try next.history(matching: HistoryQuery(since: 2), limit: 10).isEmpty)
+        #expect(try next.history(matching: HistoryQuery(since: 0), limit: 10).entries.map(\.at) == [1])
+        #expect(try next.history(matching: HistoryQuery(since: 2), limit: 10).entries.isEmpty)
     }
 }

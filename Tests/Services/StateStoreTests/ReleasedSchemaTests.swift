@@ -53,7 +53,8 @@ import Testing
         try scratch.execute("UPDATE \(table) SET at = 6 WHERE sequence = 4")
         let (store, found) = try scratch.open(at: 5000)
         #expect(found.epoch == 5000 && found.state.isEmpty && scratch.lost.hasSuffix("a part of the history"))
-        #expect(try store.history(matching: HistoryQuery(since: 0), limit: 9).count == (table == "events" ? 3 : 4))
+        #expect(
+            try store.history(matching: HistoryQuery(since: 0), limit: 9).entries.count == (table == "events" ? 3 : 4))
     }
 
     @Test func `loses nothing if its migration does not end`() throws {

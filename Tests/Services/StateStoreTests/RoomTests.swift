@@ -36,7 +36,7 @@ import Testing
             in: scratch.path, keeping: 10, history: HistoryBounds(size: 1_000_000), at: 1)
         try trim(store, at: 0)
         #expect(store.size < 1_600_000 && found.warnings.isEmpty)
-        #expect(try store.history(matching: HistoryQuery(since: 0), limit: 1000).count > 400)
+        #expect(try store.history(matching: HistoryQuery(since: 0), limit: 1000).entries.count > 400)
     }
 
     @Test func `loses old events, also if the log never fills`() throws {
@@ -46,7 +46,7 @@ import Testing
         try trim(store, at: 29 * Self.day)
         #expect(store.eventCount == 100)
         try trim(store, at: 31 * Self.day)
-        #expect(try store.eventCount == 1 && store.history(matching: HistoryQuery(since: 0), limit: 9).isEmpty)
+        #expect(try store.eventCount == 1 && store.history(matching: HistoryQuery(since: 0), limit: 9).entries.isEmpty)
         let found = try scratch.killed().open().found
         #expect(found.warnings.isEmpty && found.lastSequence == 100)
     }

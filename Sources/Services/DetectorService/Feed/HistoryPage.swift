@@ -5,9 +5,9 @@ import PhiStateStore
 
 /// One page of the answer to `history`: the events of the request, with the bytes that were published.
 struct HistoryPage {
-    /// Number of entries that one request may examine: some milliseconds, in which no event is published.
+    /// About so many stored entries are read for one request: some milliseconds, in which no event is published.
     static let limit = 500
-    /// The same for events in memory.
+    /// Number of events in memory that one request may examine.
     static let memoryLimit = 5000
 
     /// Where a page begins. Clients get it as a number.
@@ -31,16 +31,16 @@ struct HistoryPage {
     private var next: HistoryAnswer<StatusAnswer>.Next?
     private var isMemoryOnly = false
 
-    init(_ found: [HistoryEntry], for request: HistoryRequest) {
-        for entry in found where request.concerns(entry.topic) {
+    init(_ finds: HistoryFinds, for request: HistoryRequest) {
+        for entry in finds.entries where request.concerns(entry.topic) {
             if entry.firstHeartbeats > 0 {
                 add(FirstHeartbeats(second: entry.at, group: entry.topic.names.group, count: entry.firstHeartbeats))
             } else {
                 entries.append((entry.at, Array("{\"event\":".utf8) + entry.json))
             }
         }
-        if found.count == Self.limit, let last = found.last {
-            next = .init(from: Timestamp(unixNanoseconds: last.at), cursor: Position.stored(last.id).cursor)
+        if let rest = finds.next {
+            next = .init(from: Timestamp(unixNanoseconds: rest.since), cursor: Position.stored(rest.after).cursor)
         } else {
             next = .init(from: request.from, cursor: Position.log(0).cursor)
         }
@@ -73,9 +73,10 @@ struct HistoryPage {
         let position = HistoryPage.Position(cursor: request.cursor)
         let hasStore = store.map { $0.loss == nil } ?? false
         if case .stored(let id) = position, hasStore {
-            let query = HistoryQuery(since: request.from.unixNanoseconds, until: request.to.unixNanoseconds, after: id)
-            let entries = store?.history(matching: query, limit: HistoryPage.limit) ?? []
-            return { HistoryPage(entries, for: request) }
+            var query = HistoryQuery(since: request.from.unixNanoseconds, until: request.to.unixNanoseconds, after: id)
+            query.nodes = request.nodes
+            let finds = store?.history(matching: query, limit: HistoryPage.limit) ?? HistoryFinds()
+            return { HistoryPage(finds, for: request) }
         }
         let recent = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
         let stored = position.event == 0 && hasStore ? store?.events(before: log.firstInMemory) ?? [] : []

@@ -96,8 +96,8 @@ final class StoreWriter: Sendable {
     func events(before sequence: UInt64) -> [StoredEvent] { (try? store?.events(before: sequence)) ?? [] }
 
     /// Entries of the history; none without a working state store.
-    func history(matching query: HistoryQuery, limit: Int) -> [HistoryEntry] {
-        (try? store?.history(matching: query, limit: limit)) ?? []
+    func history(matching query: HistoryQuery, limit: Int) -> HistoryFinds {
+        (try? store?.history(matching: query, limit: limit)) ?? HistoryFinds()
     }
 
     /// Stores what it can in this time, and closes the state store.
