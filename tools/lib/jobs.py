@@ -137,7 +137,7 @@ class Lanes:
     """Runs some jobs of each kind at a time. Use it within `no_process_left`."""
 
     def __init__(self, counts: Mapping[Kind, int], log: Log, limit: int = 0, is_live: bool = False) -> None:
-        """A job is ended after `limit` seconds, or twice that if it computes; with 0, never.
+        """A job is ended after `limit` seconds; with 0, never.
 
         Live jobs run one at a time, and print directly instead of into the log.
         """
@@ -175,9 +175,7 @@ class Lanes:
                             queue.remove((number, job))
                             self.say(f"started: {job.name}", is_shown=self.is_live or job.shows_progress)
                             output = None if self.is_live else Path(folder, str(number))
-                            # A job that computes may get almost no processor time until the waiting ones have ended.
-                            limit = 2 * self.limit if job.kind is Kind.COMPUTING else self.limit
-                            started = Started(job, output, limit, is_alone=self.is_live or len(jobs) == 1)
+                            started = Started(job, output, self.limit, is_alone=self.is_live or len(jobs) == 1)
                             running[started.process.pid] = started
                     self.show_progress(running.values())
                     # Also the orphans of jobs: tests wait until a process is gone.
