@@ -27,7 +27,7 @@ package struct HistoryFinds: Sendable {
 }
 
 extension StateStore {
-    /// The names of a row cost about an eighth of the whole row, with its JSON and its checksum.
+    /// It bounds the time for which a search holds the lock. To skip this many rows takes about as long as to read one.
     private static let maxRounds = 8
 
     /// Examines `limit` rows at a time, until it has found that many. It may end with fewer, or none, although more follow.
@@ -46,10 +46,12 @@ extension StateStore {
 }
 
 extension Database {
+    /// Examines the next rows, adds those that may be wanted, and notes where the search goes on.
     fileprivate func continueSearch(_ finds: inout HistoryFinds, rows: Int) throws {
         guard let query = finds.next else { return }
         var next = query
         var count = 0
+        // A name is `node` or `group/node`. If `group` or `node` is nil, any will do.
         let name = query.nodes.names.onlyName?.utf8.split(separator: UInt8(ascii: "/")).map(Array.init) ?? []
         let group = name.count == 2 ? name.first : query.nodes.groups.onlyName.map { Array($0.utf8) }
         let node = name.last
@@ -60,6 +62,7 @@ extension Database {
                 .number(query.after > 0 ? query.after : Int64.max), .number(query.until), .number(rows),
             ]
         ) { row in
+            // The columns begin with id, at, level, group, and node. A row that is skipped moves the position too.
             count += 1
             next.after = row.integer(at: 0)
             next.since = row.integer(at: 1)
