@@ -14,6 +14,9 @@ from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 MAX_WAIT = 120  # s; only a broken program reaches it
+MIN_REST, MAX_REST = 0.05, 2  # s between two tries of a wait
+# Whether a test may assert what the real clock decides, such as a duration. Only soaks may, because they run on a quiet machine.
+JUDGES_REAL_TIME = "TESTS_JUDGE_REAL_TIME" in os.environ
 SOCKETS = ("heartbeats", "events", "control")
 Value = TypeVar("Value")
 _port_reservations: list[socket.socket] = []
@@ -206,15 +209,20 @@ def plain_environment() -> dict[str, str]:
 
 
 def until(what: str, find: Callable[..., Value | Literal[False] | None], program: Program | None = None, seconds: float = MAX_WAIT) -> Value:
-    """The first true result of `find`. Fails, with the last lines of `program`, if there is none in time or the program has ended."""
+    """The first true result of `find`. Fails, with the last lines of `program`, if there is none in time or the program has ended.
+
+    It sleeps four times as long as the last try took, so a wait that runs a command takes at most a fifth of a core.
+    """
     end = time.monotonic() + seconds
-    while not (found := find()):
-        if time.monotonic() > end:
+    while True:
+        began = time.monotonic()
+        if found := find():
+            return found
+        if began > end:
             raise Failure(f"waited in vain for {what}" + (f": {program.report(20)}" if program else ""))
         if program and program.poll() is not None:
             end = min(end, time.monotonic() + 2)  # its last lines may not be read yet
-        time.sleep(0.05)
-    return found
+        time.sleep(min(MAX_REST, max(MIN_REST, 4 * (time.monotonic() - began))))
 
 
 def free_port() -> int:

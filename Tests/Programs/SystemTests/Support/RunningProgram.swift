@@ -197,17 +197,20 @@ final class RunningProgram: Sendable, CustomStringConvertible {
     }
 }
 
-/// Returns once a condition holds. Checks it ten times a second.
+/// Returns once a condition holds. After each try it sleeps four times as long as the try took, so a wait that runs a
+/// command takes at most a fifth of a core.
 /// - Throws: `ConditionTimeout` if it does not hold within `testTimeout`.
 func eventually(
     _ what: String, within time: Duration = testTimeout, _ isSo: () async throws -> Bool
 ) async throws {
     let end = ContinuousClock.now + time
-    while ContinuousClock.now < end {
+    while true {
+        let began = ContinuousClock.now
         if try await isSo() { return }
-        try await Task.sleep(for: .milliseconds(100))
+        if began > end { throw ConditionTimeout(what: what) }
+        let rest = max(.milliseconds(100), (ContinuousClock.now - began) * 4)
+        try await Task.sleep(for: min(rest, .seconds(2)))
     }
-    throw ConditionTimeout(what: what)
 }
 
 struct ConditionTimeout: Error, CustomStringConvertible {
