@@ -1,42 +1,46 @@
 import Foundation
 import Testing
 
-extension Tag {
-    /// Takes about ten seconds or more, and has no quicker form.
-    /// `tools/test` skips such a test; `tools/test --all` runs it. The test's suite needs the trait `slowTestsOnRequest`.
-    @Tag package static var slow: Tag
+/// What a run of the tests includes. `tools/test` and `tools/soak` set the variables.
+package enum TestRun {
+    private static let environment = ProcessInfo.processInfo.environment
+
+    /// Whether the slow tests run too, as in CI.
+    package static let hasSlowTests = environment["PHI_ALL_TESTS"] != nil
+    /// Whether generated tests take all their seeds and cases. Only soaks do.
+    package static let hasFullCounts = environment["PHI_FULL_COUNTS"] != nil
+    /// Whether a test of real processes may assert what the real clock decides, such as a duration. Only soaks may,
+    /// because they run on a quiet machine. The name lacks `PHI_`, so that the scripts of tests inherit it.
+    package static let judgesRealTime = environment["TESTS_JUDGE_REAL_TIME"] != nil
 }
 
-/// Skips the tests of a suite that are tagged `slow`, unless all tests are asked for.
-package struct SlowTestsOnRequest: SuiteTrait, TestTrait {
-    /// `tools/test --all` sets it.
-    package static let variable = "PHI_ALL_TESTS"
-    package static let areAllAskedFor = ProcessInfo.processInfo.environment[variable] != nil
+extension Trait where Self == ConditionTrait {
+    /// Leaves a test or a suite to `tools/test --all`, which CI runs.
+    package static var slow: Self { .enabled(if: TestRun.hasSlowTests, "slow: run tools/test --all") }
 
-    package var isRecursive: Bool { true }
-
-    package func prepare(for test: Test) async throws {
-        guard test.tags.contains(.slow) else { return }
-        try await ConditionTrait.enabled(if: Self.areAllAskedFor, "slow: run tools/test --all").prepare(for: test)
+    /// For a test whose whole claim is about real time.
+    package static var realTime: Self {
+        .enabled(if: TestRun.judgesRealTime, "a claim about real time: run tools/soak timing")
     }
 }
 
-extension Trait where Self == SlowTestsOnRequest {
-    package static var slowTestsOnRequest: Self { Self() }
+/// The different things that a test tries: all of them with `tools/test --all`, and else the `quick` ones.
+package func withSlow<Value>(_ all: Value, quickly quick: Value) -> Value {
+    TestRun.hasSlowTests ? all : quick
 }
 
-/// Seeds for a test that takes long with many of them: all with `tools/test --all`, and else only the first ones.
+/// A count that decides how long a test takes: `full` in a soak, and else `quick`.
+package func inFull<Value>(_ full: Value, quickly quick: Value) -> Value {
+    TestRun.hasFullCounts ? full : quick
+}
+
+/// Seeds for a test that takes long with many of them: all in a soak, and else only the first ones.
 package func seeds(_ all: UInt64, quickly few: UInt64) -> Range<UInt64> {
     0..<inFull(all, quickly: few)
 }
 
-/// A count or a list that decides how long a test takes: `full` with `tools/test --all`, and else `quick`.
-package func inFull<Value>(_ full: Value, quickly quick: Value) -> Value {
-    SlowTestsOnRequest.areAllAskedFor ? full : quick
-}
-
 /// Cases for a test that takes long with many of them: all with `tools/test --all`, and else one in `step`, from the first on.
 package func cases<Case>(_ all: some Sequence<Case>, quicklyOneIn step: Int) -> [Case] {
-    let step = inFull(1, quickly: step)
+    let step = withSlow(1, quickly: step)
     return all.enumerated().filter { $0.offset.isMultiple(of: step) }.map(\.element)
 }

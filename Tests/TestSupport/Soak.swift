@@ -49,7 +49,7 @@ package enum Soak: String, CaseIterable, Sendable {
     package static let isFull = environment["PHI_SOAK_FULL"] != nil
     package static let withoutRequest: Comment = "a soak: run tools/soak NAME, or its short form with tools/test --all"
 
-    var isAskedFor: Bool { Self.only.map { $0 == rawValue } ?? SlowTestsOnRequest.areAllAskedFor }
+    var isAskedFor: Bool { Self.only.map { $0 == rawValue } ?? TestRun.hasSlowTests }
 
     /// The source of random numbers. It prints its seed; `tools/soak --seed` sets it.
     package func random() throws -> SplitMix64 { SplitMix64(seed: try seed()) }

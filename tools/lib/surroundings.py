@@ -9,7 +9,7 @@ MACHINE_INVITATION = Path("/etc/phi/invitation")
 # What a user may set for the build, the tests, and the soaks. A detector takes any other PHI_* for a setting.
 TEST_VARIABLES = {
     "PHI_BENCHMARKS", "PHI_WARNINGS_AS_ERRORS",
-    "PHI_GOLDEN", "PHI_TRACES", "PHI_HISTORIES", "PHI_LIVES",
+    "PHI_GOLDEN", "PHI_TRACES", "PHI_FULL_COUNTS", "PHI_HISTORIES", "PHI_LIVES",
     "PHI_SOAK", "PHI_SOAK_FULL", "PHI_SOAK_ROUNDS", "PHI_SOAK_SEED", "PHI_BEFORE",
 }
 # If a systemd unit starts the tests, these variables make Phi's programs act as that unit.

@@ -3,7 +3,7 @@ import PhiPlanning
 import PhiTestSupport
 import Testing
 
-@Suite(.slowTestsOnRequest) struct `Topologies` {
+@Suite struct `Topologies` {
     private func fleet(_ nodes: Int, every interval: Duration = .seconds(1), relays: Int = 1) throws -> PlannedFleet {
         let size = try HeartbeatSize(
             of: try NodeIdentity(group: "nodes", name: "node-1"), every: interval.nanoseconds,
@@ -35,7 +35,7 @@ import Testing
         #expect(try traffic("hub", fleet).messages == 1)
     }
 
-    @Test(.tags(.slow)) func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`()
+    @Test(.slow) func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`()
         throws
     {
         let (small, large) = (try traffic("gossip", fleet(10)), try traffic("gossip", fleet(10_000)))
@@ -46,7 +46,7 @@ import Testing
         #expect(try traffic("gossip", fleet(1)).bytes == 0)
     }
 
-    @Test(.tags(.slow)) func `a billion nodes have finite numbers`() throws {
+    @Test(.slow) func `a billion nodes have finite numbers`() throws {
         for topology in Topology.all {
             let traffic = try topology.traffic(of: try fleet(1_000_000_000, every: .milliseconds(1), relays: 100_000))
             #expect(traffic.messages >= 1e11 && traffic.bytes > traffic.messages && traffic.bytes.isFinite)

@@ -81,7 +81,7 @@ import Testing
         #expect(bench.state.pending == refused.count && bench.state.failure == "status 500")
     }
 
-    @Test(arguments: inFull(kinds, quickly: [kinds[0]]), failures)
+    @Test(arguments: withSlow(kinds, quickly: [kinds[0]]), failures)
     func `tries a receiver that is away at a modest rate`(
         kind: Receiver.Kind, failure: Outcome
     ) {

@@ -21,12 +21,6 @@ def needs(module):
     return pytest.mark.skipif(not importlib.util.find_spec(module), reason=f"needs {module}: run tools/setup --all-tests")
 
 
-def cases(all_cases, quickly_one_in):
-    """Returns all cases under `tools/test --all`, and otherwise evenly spaced ones, beginning with the first."""
-    step = 1 if "PHI_ALL_TESTS" in os.environ else quickly_one_in
-    return list(all_cases)[::step]
-
-
 def read(feed, **fields):
     """The events up to the first with these fields."""
     events, end = [], time.monotonic() + BOUND

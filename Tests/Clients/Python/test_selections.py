@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 from harness import free_port, until
-from support import BOUND, RawNode, cases
+from marks import cases
+from support import BOUND, RawNode
 
 NODES = {"web/n1": {"zone": "eu-1"}, "web/n2": {"zone": "us-1"}, "db/n3": {"zone": "eu-2"}, "test/n4": {}}
 # The options, and the numbers of the nodes that they select.

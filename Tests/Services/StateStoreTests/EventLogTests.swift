@@ -79,7 +79,7 @@ import Testing
     }
 }
 
-@Suite(.slowTestsOnRequest) struct `The number of kept events` {
+@Suite struct `The number of kept events` {
     @Test func `is bounded, but the state keeps the last event of each topic`() throws {
         let scratch = Scratch()
         var store: StateStore? = try scratch.open(keeping: 100).store
@@ -113,7 +113,7 @@ import Testing
         #expect(again.eventCount < 10 + 64)
     }
 
-    @Test(.tags(.slow)) func `bounds the file sizes too`() throws {
+    @Test(.slow) func `bounds the file sizes too`() throws {
         let scratch = Scratch()
         let history = HistoryBounds(size: 1_000_000)
         let store = try StateStore.open(in: scratch.path, keeping: 200, history: history, boot: "one", at: 1000).store

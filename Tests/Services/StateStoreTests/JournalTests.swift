@@ -7,7 +7,7 @@ import Testing
 
 @testable import PhiStateStore
 
-@Suite(.slowTestsOnRequest) struct `The journal` {
+@Suite struct `The journal` {
     private static let node = try? NodeIdentity(group: "g", name: "n1")
     private static let records: [JournalRecord] = [
         JournalRecord(number: 1, plain: [.transition(1, of: "ünï’"), .notice(2), .notice(3, of: "n1")], changes: []),
@@ -107,7 +107,7 @@ import Testing
         withExtendedLifetime(journal) {}
     }
 
-    @Test(.tags(.slow)) func `refuses a record that is too large`() throws {
+    @Test(.slow) func `refuses a record that is too large`() throws {
         let scratch = Scratch()
         let journal = try journal(in: scratch)
         var event = StoredEvent.notice(1)

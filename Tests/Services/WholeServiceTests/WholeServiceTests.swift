@@ -14,21 +14,21 @@ import Testing
         }
     }
 
-    @Test(.tags(.slow)) func `pages for a death, and ends the page`() throws {
+    @Test(.slow) func `pages for a death, and ends the page`() throws {
         let death = Fault(part: .node(0), kind: .crash, start: 300, down: 900)
         let world = try StoryWorld(Story(faults: [death]))
         #expect(try world.play() == [])
         #expect(world.summaries.count == 2)
     }
 
-    @Test(.tags(.slow)) func `ends the warning about restarts that have ended while the detector hung`() throws {
+    @Test(.slow) func `ends the warning about restarts that have ended while the detector hung`() throws {
         let loop = Fault(part: .node(6), kind: .crash, start: 692, down: 4, up: 12, times: 54)
         let hang = Fault(part: .detector, kind: .hang, start: 1338, down: 693)
         #expect(try StoryWorld(Story(faults: [loop, hang])).play() == [])
     }
 
     @Test(
-        .tags(.slow),
+        .slow,
         arguments: [
             (up: 4, times: 6, warns: false), (up: 90, times: 6, warns: false), (up: 20, times: 40, warns: true),
         ])
@@ -40,20 +40,20 @@ import Testing
         #expect(world.messages.contains { $0.message.incident.nodes == ["edge/n5"] } == warns, "\(world.summaries)")
     }
 
-    @Test(.tags(.slow)) func `ends the warning about a loop that has ended in a pause of alerts`() throws {
+    @Test(.slow) func `ends the warning about a loop that has ended in a pause of alerts`() throws {
         let loop = Fault(part: .group("web"), kind: .crash, start: 690, down: 5, up: 7, times: 45)
         let pause = Command(kind: .pause(.node(6), seconds: 433, isAlertsOnly: true), second: 1045)
         #expect(try StoryWorld(Story(seed: 1731, faults: [loop], commands: [pause])).play() == [])
     }
 
-    @Test(.tags(.slow)) func `tells of a run that has failed while the detector hung, and of its end`() throws {
+    @Test(.slow) func `tells of a run that has failed while the detector hung, and of its end`() throws {
         let hang = Fault(part: .detector, kind: .hang, start: 703, down: 468)
         let world = try StoryWorld(Story(faults: [hang, Fault(part: .node(26), kind: .crash, start: 800, down: 32)]))
         #expect(try world.play(until: 1200) == [])
         #expect(world.summaries.count { $0.hasPrefix("jobs/n1 ") } == 2, "\(world.summaries)")
     }
 
-    @Test(.tags(.slow)) func `lists each time that an alert names, also after a restart`() throws {
+    @Test(.slow) func `lists each time that an alert names, also after a restart`() throws {
         let faults = [
             Fault(part: .node(26), kind: .crash, start: 200, down: 300),
             Fault(part: .node(27), kind: .hang, start: 200, down: 300),
@@ -71,7 +71,7 @@ import Testing
         #expect(count >= 4)
     }
 
-    @Test(.tags(.slow)) func `keeps a job's excuse for the downtime that loses its ping`() throws {
+    @Test(.slow) func `keeps a job's excuse for the downtime that loses its ping`() throws {
         let loop = Fault(part: .detector, kind: .crash, start: 288, down: 35, up: 10, times: 19)
         #expect(try StoryWorld(Story(seed: 350_960_508, faults: [loop])).play(until: 1200) == [])
     }

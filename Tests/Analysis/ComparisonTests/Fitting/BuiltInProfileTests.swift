@@ -16,7 +16,7 @@ import Testing
         .enabled(
             if: FileManager.default.fileExists(atPath: folder),
             "no recordings: set PHI_TRACES to a directory of *.csv.gz"),
-        arguments: inFull(NetworkProfile.builtInNames, quickly: ["lan", "satellite"]))
+        arguments: withSlow(NetworkProfile.builtInNames, quickly: ["lan", "satellite"]))
     func `matches a new fit of its recordings`(name: String) throws {
         let profile = try #require(try NetworkProfile.builtIn(name))
         let fitted = try #require(profile.provenance).map { source in

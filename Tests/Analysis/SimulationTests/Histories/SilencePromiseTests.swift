@@ -2,7 +2,7 @@ import PhiAccrual
 import PhiTestSupport
 import Testing
 
-@Suite(.slowTestsOnRequest) struct `A detector in generated histories` {
+@Suite struct `A detector in generated histories` {
     /// In these, a node without an interval gets its name, and with it a policy, only after its heartbeat.
     private static let keptSeeds: [UInt64] = [531, 1510]
 
@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.slow)) func `meets each pair of kinds of steps in one silence`() throws {
+    @Test(.slow) func `meets each pair of kinds of steps in one silence`() throws {
         var meetings: Set<Set<Step.Kind>> = []
         for seed in 0..<200 as Range<UInt64> {
             meetings.formUnion(try JudgedHistory(HistoryGenerator(seed: seed)).meetings)

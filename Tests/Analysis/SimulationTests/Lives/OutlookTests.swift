@@ -3,9 +3,9 @@ import PhiRequests
 import PhiTestSupport
 import Testing
 
-@Suite(.slowTestsOnRequest) struct `A tuned threshold` {
+@Suite struct `A tuned threshold` {
     /// A few rare gaps decide a high threshold's timeout, so no forecast can be right for every node.
-    @Test(.tags(.slow)) func `settles within a quarter of the predicted timeout for most nodes`() throws {
+    @Test(.slow) func `settles within a quarter of the predicted timeout for most nodes`() throws {
         let seeds: Range<UInt64> = 0..<120
         var misses: [String] = []
         for seed in seeds {

@@ -34,7 +34,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `writes equal output in argument order, whichever recording is ready first`()
+        @Test(.slow) func `writes equal output in argument order, whichever recording is ready first`()
             async throws
         {
             try await TestBed.run { bed in

@@ -11,7 +11,7 @@ extension SystemTests {
         }
 
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(
                 if: FileManager.default.fileExists(atPath: "/usr/bin/chromium")
                     && TestBed.hasPythonProgram("playwright"), "needs Chromium: run tools/setup --all-tests"))
@@ -20,7 +20,7 @@ extension SystemTests {
         }
 
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(
                 if: FileManager.default.fileExists(atPath: "/usr/bin/tmux"), "needs tmux: run tools/setup --all-tests"))
         func `is shown in a terminal, which is restored afterwards`() async throws {

@@ -129,7 +129,7 @@ extension SystemTests {
 
         /// The server refuses a request, hangs on the next one, and then works.
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(if: TestBed.hasPython, TestBed.withoutPython),
             .enabled(if: TestBed.hasHookPrograms, "needs curl and jq"))
         func `that are examples reach a server that fails and recovers, and repeat nothing there`() async throws {

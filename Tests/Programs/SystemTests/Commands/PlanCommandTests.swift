@@ -42,7 +42,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `plans from a recording with its interval, and names the source of each figure`()
+        @Test(.slow) func `plans from a recording with its interval, and names the source of each figure`()
             async throws
         {
             try await TestBed.run { bed in

@@ -79,7 +79,7 @@ extension SystemTests {
         }
 
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(
                 if: !Recordings.all.isEmpty,
                 "no recordings: set PHI_TRACES to a directory of *.csv.gz"

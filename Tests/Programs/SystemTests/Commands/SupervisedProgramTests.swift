@@ -123,7 +123,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `may drain for longer than five seconds`() async throws {
+        @Test(.slow) func `may drain for longer than five seconds`() async throws {
             try await TestBed.run { bed in
                 let service = "trap 'sleep 6; echo flushed; exit' TERM; echo up; while :; do sleep 0.05; done"
                 let beat = try bed.phi(TestBed.lonelyBeat + ["--while", service])

@@ -118,7 +118,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `loses no event when its commands are slower than the events`() async throws {
+        @Test(.slow) func `loses no event when its commands are slower than the events`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let hook = "while [ ! -e go ]; do sleep 0.1; done; echo seen $PHI_EVENT_SEQUENCE"

@@ -9,7 +9,7 @@ extension SystemTests {
         .enabled(if: JeroMQ.isInstalled, "needs libjeromq-java, libgoogle-gson-java, and default-jdk-headless"),
         .enabled(if: TestBed.compilesExamples, "needs cc, libsodium-dev, and libjansson-dev"))
     struct `The example clients in Python, C, and Java` {
-        @Test(.tags(.slow)) func `miss no event and repeat none, although the detector is killed and restarted`()
+        @Test(.slow) func `miss no event and repeat none, although the detector is killed and restarted`()
             async throws
         {
             try await TestBed.run { bed in

@@ -39,7 +39,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `keep their addresses, find a member that is dead, and say that none answers`()
+        @Test(.slow) func `keep their addresses, find a member that is dead, and say that none answers`()
             async throws
         {
             try await TestBed.run { bed in

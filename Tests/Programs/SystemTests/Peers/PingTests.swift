@@ -11,13 +11,13 @@ extension SystemTests {
         @Test func `are admitted, limited, recorded, and persisted`() async throws {
             try await TestBed.run(
                 "web/pings",
-                parts: inFull(["rights", "bodies", "kill", "once", "niceness"], quickly: ["rights", "kill"]))
+                parts: withSlow(["rights", "bodies", "kill", "once", "niceness"], quickly: ["rights", "kill"]))
         }
 
         @Test func `have schedules and runs`() async throws {
             try await TestBed.run(
                 "web/pings",
-                parts: inFull(
+                parts: withSlow(
                     ["runs", "schedules", "zones", "mistakes", "outputs", "configured"], quickly: ["runs", "schedules"])
             )
         }
@@ -28,10 +28,10 @@ extension SystemTests {
                     && TestBed.hasPythonProgram("borgmatic"),
                 missing))
         func `come from clients that know nothing of Phi`() async throws {
-            try await TestBed.run("web/pings", parts: inFull(["shell", "borgmatic", "watchdog"], quickly: ["shell"]))
+            try await TestBed.run("web/pings", parts: withSlow(["shell", "borgmatic", "watchdog"], quickly: ["shell"]))
         }
 
-        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), missing))
+        @Test(.slow, .enabled(if: has("/usr/bin/etcd"), missing))
         func `reach their owners through any detector of a cluster`() async throws {
             try await TestBed.run("web/pings", parts: ["cluster"])
         }

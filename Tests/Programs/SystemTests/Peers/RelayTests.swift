@@ -5,7 +5,7 @@ import Testing
 
 extension SystemTests {
     @Suite struct `Nodes behind a relay` {
-        @Test(.tags(.slow)) func `are watched as without a relay, even when it is killed and restarted`()
+        @Test(.slow) func `are watched as without a relay, even when it is killed and restarted`()
             async throws
         {
             try await TestBed.run { bed in

@@ -7,7 +7,7 @@ import Testing
 
 extension SystemTests {
     @Suite struct `Detectors with one shard each` {
-        @Test(.tags(.slow)) func `watch every node once, and forget nodes that moved to another shard`() async throws {
+        @Test(.slow) func `watch every node once, and forget nodes that moved to another shard`() async throws {
             try await TestBed.run { bed in
                 let state = ["--state", bed.path("state")]
                 let first = try await bed.detector(["--shard", "1/2"], model: "normal,floor=1")

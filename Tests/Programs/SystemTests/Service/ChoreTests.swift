@@ -5,7 +5,7 @@ extension SystemTests {
     /// The assertions are in `Scripts`.
     @Suite(.enabled(if: TestBed.hasPython, TestBed.withoutPython))
     struct `The chores of a site` {
-        @Test(.tags(.slow)) func `miss no failure, and leave no alert open`() async throws {
+        @Test(.slow) func `miss no failure, and leave no alert open`() async throws {
             try await TestBed.run("receivers/chores", parts: ["example"])
         }
 

@@ -8,7 +8,7 @@ extension SystemTests {
         /// Timeouts are minutes, so that only a closed connection can cause a suspicion during a test.
         private static let model = "normal,floor=100"
 
-        @Test(.tags(.slow)) func `reveal a killed process, except behind a relay`() async throws {
+        @Test(.slow) func `reveal a killed process, except behind a relay`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(["--on-close", "1s"], model: Self.model)
                 let watch = try await bed.watch(detector)
@@ -34,7 +34,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow), .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+        @Test(.slow, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
         func `do not happen to a node that speaks an old protocol`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()

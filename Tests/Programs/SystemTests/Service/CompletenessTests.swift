@@ -35,7 +35,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow), arguments: [false, true])
+        @Test(.slow, arguments: [false, true])
         func `is suspected although the detector restarts more often than its timeout`(isKilled: Bool) async throws {
             try await TestBed.run { bed in
                 let options = [

@@ -19,12 +19,12 @@ extension SystemTests {
             try await TestBed.run("receivers/delivery", parts: ["failures", "command"])
         }
 
-        @Test(.tags(.slow)) func `leave the causes of a night to phi incidents`() async throws {
+        @Test(.slow) func `leave the causes of a night to phi incidents`() async throws {
             try await TestBed.run("receivers/delivery", parts: ["morning"])
         }
 
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(
                 if: FileManager.default.fileExists(atPath: "/usr/bin/promtool"),
                 "needs Prometheus: run tools/setup --all-tests"))

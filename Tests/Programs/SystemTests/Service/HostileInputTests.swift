@@ -66,7 +66,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `serves a reading subscriber beside thousands that do not read`()
+        @Test(.slow) func `serves a reading subscriber beside thousands that do not read`()
             async throws
         {
             try await TestBed.run { bed in
@@ -90,7 +90,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `handles thousands of requests at once, and still watches its nodes`() async throws {
+        @Test(.slow) func `handles thousands of requests at once, and still watches its nodes`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)

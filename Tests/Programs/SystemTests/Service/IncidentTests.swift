@@ -9,7 +9,7 @@ extension SystemTests {
         @Test func `reach their receivers through restarts, reloads, and a lost state store`() async throws {
             try await TestBed.run(
                 "receivers/incidents",
-                parts: inFull(["life", "down_already", "reloads", "lost_store"], quickly: ["life"]))
+                parts: withSlow(["life", "down_already", "reloads", "lost_store"], quickly: ["life"]))
         }
 
         @Test func `have keys that only the subscribers of one source share`() async throws {
@@ -18,10 +18,10 @@ extension SystemTests {
 
         @Test func `keep a dropped node down until an operator forgets it`() async throws {
             try await TestBed.run(
-                "receivers/alerts", parts: inFull(["dropped", "dropped_by_quorum"], quickly: ["dropped"]))
+                "receivers/alerts", parts: withSlow(["dropped", "dropped_by_quorum"], quickly: ["dropped"]))
         }
 
-        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
+        @Test(.slow, .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
         func `keep a node down that a cluster has dropped`() async throws {
             try await TestBed.run("receivers/alerts", parts: ["dropped_by_cluster"])
         }

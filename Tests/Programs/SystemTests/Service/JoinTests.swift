@@ -1,4 +1,5 @@
 import Foundation
+import PhiTestSupport
 import Testing
 
 extension SystemTests {
@@ -6,7 +7,7 @@ extension SystemTests {
     @Suite(.enabled(if: TestBed.hasPython, TestBed.withoutPython))
     struct `A detector with invited machines` {
         @Test(
-            .tags(.slow),
+            .slow,
             .enabled(
                 if: CutCable.isAllowed && FileManager.default.fileExists(atPath: "/usr/sbin/nft"),
                 "needs root and nftables: run tools/setup --all-tests"))
@@ -15,21 +16,21 @@ extension SystemTests {
             try await TestBed.run("receivers/keys", parts: ["addresses"])
         }
 
-        @Test(.tags(.slow)) func `gives each only its rights, and explains a failed join`() async throws {
+        @Test(.slow) func `gives each only its rights, and explains a failed join`() async throws {
             try await TestBed.run("receivers/join", parts: ["rights", "mistakes"])
         }
 
-        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "restarts", "advice", "returns", "relays"])
+        @Test(.slow, arguments: ["histories", "roles", "alerts", "restarts", "advice", "returns", "relays"])
         func `hears them, or tells why not`(part: String) async throws {
             try await TestBed.run("receivers/keys", parts: [part])
         }
 
-        @Test(.tags(.slow), arguments: ["members", "output", "grace", "unknown"])
+        @Test(.slow, arguments: ["members", "output", "grace", "unknown"])
         func `tells the person on call`(part: String) async throws {
             try await TestBed.run("receivers/night", parts: [part])
         }
 
-        @Test(.tags(.slow)) func `lists lasting faults, and refuses a damaged backup`() async throws {
+        @Test(.slow) func `lists lasting faults, and refuses a damaged backup`() async throws {
             try await TestBed.run("receivers/join", parts: ["lasting", "backups"])
         }
 

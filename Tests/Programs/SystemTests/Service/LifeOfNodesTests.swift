@@ -90,7 +90,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow), arguments: NodeKind.available)
+        @Test(.slow, arguments: NodeKind.available)
         func `are suspected when they freeze, and trusted when they resume`(kind: NodeKind) async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
@@ -172,7 +172,7 @@ extension SystemTests {
                 let abandoned = try bed.beat("abandoned", to: detector)
                 try await watch.transition(of: "abandoned", to: .trusted)
                 // The port for events, and one where nothing is.
-                for endpoint in inFull([detector.events, "tcp://127.0.0.1:9"], quickly: [detector.events]) {
+                for endpoint in withSlow([detector.events, "tcp://127.0.0.1:9"], quickly: [detector.events]) {
                     let beat = try bed.phi(
                         "beat", "--to", endpoint, "--group", "lab", "--node", "n", "--every", "300ms")
                     let note = try await beat.note("the missing detector") { $0.hasPrefix("no detector receives") }

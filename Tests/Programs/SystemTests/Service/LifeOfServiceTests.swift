@@ -24,7 +24,7 @@ extension SystemTests {
             }
         }
 
-        @Test(arguments: inFull([true, false], quickly: [true])) func `goes on although its log is not read`(
+        @Test(arguments: withSlow([true, false], quickly: [true])) func `goes on although its log is not read`(
             isOpen: Bool
         ) async throws {
             try await TestBed.run { bed in
@@ -64,7 +64,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow), arguments: [SIGTERM, SIGKILL])
+        @Test(.slow, arguments: [SIGTERM, SIGKILL])
         func `finds its nodes after a restart, and its subscribers follow its new log`(signal: Int32) async throws {
             try await TestBed.run { bed in
                 let places = ["h", "e", "c"].map { "ipc://\(bed.path($0))" }
@@ -100,7 +100,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `suspects no node after it was stopped itself`() async throws {
+        @Test(.slow) func `suspects no node after it was stopped itself`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector("--detector", "normal,floor=1")
                 let watch = try await bed.watch(detector)
@@ -174,7 +174,7 @@ extension SystemTests {
     }
 
     @Suite struct `The whole system` {
-        @Test(.tags(.slow)) func `suspects exactly the crashed nodes of a swarm, and the others leave`() async throws {
+        @Test(.slow) func `suspects exactly the crashed nodes of a swarm, and the others leave`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)

@@ -91,7 +91,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `trusts a flapping node only after a quiet period, and ends with the right verdict`()
+        @Test(.slow) func `trusts a flapping node only after a quiet period, and ends with the right verdict`()
             async throws
         {
             try await TestBed.run { bed in

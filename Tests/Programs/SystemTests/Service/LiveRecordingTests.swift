@@ -26,7 +26,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `replays to the same verdicts across files, tuning, and pauses`()
+        @Test(.slow) func `replays to the same verdicts across files, tuning, and pauses`()
             async throws
         {
             try await TestBed.run { bed in
@@ -144,7 +144,7 @@ extension SystemTests {
     }
 
     @Suite struct `A what-if answer` {
-        @Test(.tags(.slow))
+        @Test(.slow)
         func `equals a replay of the recording under each policy`() async throws {
             try await TestBed.run { bed in
                 let folder = bed.path("recording")

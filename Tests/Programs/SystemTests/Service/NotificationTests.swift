@@ -21,17 +21,17 @@ extension SystemTests {
         }
 
         @Test func `of a reader survive its restart, and report a lost detector or quorum`() async throws {
-            try await run(parts: inFull(["reader", "quorum"], quickly: ["reader"]))
+            try await run(parts: withSlow(["reader", "quorum"], quickly: ["reader"]))
         }
 
-        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
+        @Test(.slow, .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
         func `of a reader report a cluster without detectors`() async throws { try await run("cluster") }
 
         @Test func `need their secrets, except in the check before a reload by systemd`() async throws {
             try await run("hidden")
         }
 
-        @Test(.tags(.slow), .enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+        @Test(.slow, .enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
         func `end after a restart what began on a full disk`() async throws {
             let disk = try #require(SmallDisk(mebibytes: 8))
             try await TestBed.run { bed in

@@ -11,7 +11,7 @@ extension SystemTests {
         @Test func `limit each peer to its rights`() async throws {
             try await run("strangers", "impostors", "publishers", "operators", "topics", "tokens", "relays")
         }
-        @Test(.tags(.slow)) func `change while peers go on, and replays achieve nothing`() async throws {
+        @Test(.slow) func `change while peers go on, and replays achieve nothing`() async throws {
             try await run("clients", "watchers", "agents", "rotation", "replays")
         }
 

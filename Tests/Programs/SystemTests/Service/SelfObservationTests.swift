@@ -6,7 +6,7 @@ import Testing
 
 extension SystemTests {
     @Suite struct `A detector that observes itself` {
-        @Test(.tags(.slow), arguments: [[], TestBed.threeSecondLevel])
+        @Test(.slow, arguments: [[], TestBed.threeSecondLevel])
         func `suspects none of a thousand nodes after it was stopped`(levels: [String]) async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(levels, model: "adaptive")
@@ -17,7 +17,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `reports every stop, whatever it was doing`() async throws {
+        @Test(.slow) func `reports every stop, whatever it was doing`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(TestBed.threeSecondLevel, model: "adaptive")
                 let watch = try await bed.watch(detector)
@@ -65,7 +65,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `holds back suspicions while all heartbeats are cut, and suspects no node`()
+        @Test(.slow) func `holds back suspicions while all heartbeats are cut, and suspects no node`()
             async throws
         {
             try await TestBed.run { bed in
@@ -97,7 +97,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.tags(.slow)) func `suspects a group that died when its hold ends, and no other node`() async throws {
+        @Test(.slow) func `suspects a group that died when its hold ends, and no other node`() async throws {
             try await TestBed.run { bed in
                 try bed.write("hold: {max_duration: 5s}", to: "phi.yaml")
                 let detector = try await bed.detector(

@@ -8,8 +8,8 @@ import Testing
 @testable import PhiDetectorService
 @testable import WholeServiceTests
 
-@Suite(.slowTestsOnRequest) struct `Three detectors on etcd` {
-    @Test(.tags(.slow)) func `give a new one the incidents of nodes that died one by one`() throws {
+@Suite struct `Three detectors on etcd` {
+    @Test(.slow) func `give a new one the incidents of nodes that died one by one`() throws {
         let history = try TwinHistory(seed: 1)
         for node in 0..<6 {
             try history.wait(80)
@@ -47,7 +47,7 @@ import Testing
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
-    @Test(arguments: inFull([false, true], quickly: [false]))
+    @Test(arguments: withSlow([false, true], quickly: [false]))
     func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
         throws
     {
@@ -90,7 +90,7 @@ import Testing
         #expect(history.members[1].nodesInIncidents == [["web/n3"]])
     }
 
-    @Test(arguments: inFull([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(
+    @Test(arguments: withSlow([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(
         losesEtcd: Bool
     ) throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.slow)) func `say that they miss most nodes if they hold them without etcd`() throws {
+    @Test(.slow) func `say that they miss most nodes if they hold them without etcd`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
         for member in history.members { member.cluster?.etcd.isCut = true }
@@ -295,7 +295,7 @@ import Testing
     }
 
     /// Each set has an order of its own, even within one process. A seed that has failed must fail again.
-    @Test(.tags(.slow), arguments: [2000, 2001, 2002] as [UInt64])
+    @Test(.slow, arguments: [2000, 2001, 2002] as [UInt64])
     func `write the same to etcd in each run of a history`(
         seed: UInt64
     ) throws {
@@ -312,7 +312,7 @@ import Testing
     }
 
     /// In these histories, the job succeeds again a few seconds after the detectors have voted on its missed run.
-    @Test(.tags(.slow), arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(
+    @Test(.slow, arguments: [784_425_230, 784_425_260]) func `tell of a missed run that they find late`(
         seed: UInt64
     ) throws {
         let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: false)
@@ -321,7 +321,7 @@ import Testing
     }
 
     /// In these histories, a detector starts with a wrong clock, or is restored from a backup.
-    @Test(.tags(.slow), arguments: [1011, 1027, 1037]) func `answer alike after a start from an odd state`(seed: UInt64)
+    @Test(.slow, arguments: [1011, 1027, 1037]) func `answer alike after a start from an odd state`(seed: UInt64)
         throws
     {
         let history = try TwinHistory(seed: seed, hold: seed % 3 == 0 ? nil : HoldRule())
