@@ -1,5 +1,5 @@
 # From the top of the repository, this compiles Phi:
-#   docker build -f examples/containers/Dockerfile -t phi:0.10.0 .
+#   docker build -f examples/containers/Dockerfile -t phi:0.11.0 .
 # With --build-arg PACKAGES=dist, it compiles nothing, and installs the two Debian packages in dist/.
 ARG PACKAGES=compiled
 
@@ -19,7 +19,7 @@ FROM debian:bookworm-slim
 RUN --mount=from=packages,source=/dist,target=/dist \
     apt-get update \
     && apt-get install -y --no-install-recommends -o 'DPkg::Options::=--path-include=/usr/share/doc/phi/*' \
-        /dist/phi*_0.10.0_"$(dpkg --print-architecture)".deb ca-certificates curl iputils-ping jq \
+        /dist/phi*_0.11.0_"$(dpkg --print-architecture)".deb ca-certificates curl iputils-ping jq \
     && rm -rf /var/lib/apt/lists/* \
     && install /bin/ping /usr/local/bin/ping \
     && install -d -o 10001 -g 10001 /var/lib/phi

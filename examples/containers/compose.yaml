@@ -6,7 +6,7 @@ name: phi
 
 services:
   detector:
-    image: phi:0.10.0
+    image: phi:0.11.0
     pull_policy: never
     # With PACKAGES=dist in your environment, the image is made from the packages in ../../dist.
     build: {context: ../.., dockerfile: examples/containers/Dockerfile, args: [PACKAGES]}
@@ -20,7 +20,7 @@ services:
 
   # Makes the secrets once, keeps them with the detector's state, and gives the other services their own.
   setup:
-    image: phi:0.10.0
+    image: phi:0.11.0
     pull_policy: never
     user: "0:0"
     network_mode: none
@@ -46,7 +46,7 @@ services:
 
   # Each node has the name of its host, which is the id of its container.
   node:
-    image: phi:0.10.0
+    image: phi:0.11.0
     pull_policy: never
     command: [phi-beat, --group, web]
     environment: {PHI_INVITATION: /run/node/invitation}

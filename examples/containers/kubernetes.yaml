@@ -49,7 +49,7 @@ spec:
         sysctls: [{name: net.ipv4.ping_group_range, value: 10001 10001}]
       containers:
         - name: phi
-          image: phi:0.10.0
+          image: phi:0.11.0
           env: [{name: PHI_STATE, value: /var/lib/phi/state}]
           ports:
             - {name: heartbeats, containerPort: 7710}
@@ -96,7 +96,7 @@ spec:
           image: nginx:1.28
           readinessProbe: {httpGet: {path: /, port: 80}}
         - name: heartbeats
-          image: phi:0.10.0
+          image: phi:0.11.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: PHI_INVITATION, valueFrom: {secretKeyRef: {name: phi-invitation, key: token}}}

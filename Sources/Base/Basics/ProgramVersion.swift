@@ -1,4 +1,4 @@
 /// The version of this program, in `phi --version` and in the header of each recording.
 package enum ProgramVersion {
-    package static let current = "0.10.0"
+    package static let current = "0.11.0"
 }

@@ -18,7 +18,7 @@ from ._feeds.members import Members, members
 from ._job import Job, job
 from ._node import Node, Publisher, heartbeat
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 __all__ = [
     "Cause", "Change", "Client", "Cursor", "CursorError", "Error", "Event", "Events", "Explanation", "Incidents", "Job", "Kind", "Member", "MemberChange",
     "Members", "NoAnswer", "Node", "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Suspicion", "Verdict", "ViewChange",
