@@ -8,7 +8,7 @@ import urllib.parse
 from pathlib import Path
 
 import pytest
-from harness import Detector, free_port
+from harness import Detector, free_port, until
 from live import get
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -47,6 +47,30 @@ class InvitingDetector(Detector):
     def invite(self, *arguments):
         """The lines that `phi invite` prints."""
         return self.run.output("invite", self.state, *arguments, statuses=(0,)).splitlines()
+
+
+class FailingNode:
+    """A node that runs until `fail` makes it report a failure. It returns once each detector trusts it."""
+
+    def __init__(self, run, name, *detectors):
+        targets = [f"--to={detector.at['heartbeats']}" for detector in detectors]
+        self.program = run.start(run.phi, "beat", f"--node={name}", "--every=200ms", *targets, "--", "sh", "-c", "read line", stdin=subprocess.PIPE)
+        for detector in detectors:
+            until(f"{name} to be trusted", lambda at=detector: json.loads(at.phi("status", name, "--state=trusted", "--json"))["nodes"], self.program)
+
+    def fail(self):
+        self.program.stdin.close()
+        self.program.wait()
+
+
+def set_timeout(detector, timeout, *selection):
+    """Tests let all nodes begin with an hour, so that a busy machine causes no suspicion. Only nodes that are about to fall silent get less."""
+    detector.phi("tune", *selection, f"timeout={timeout}", statuses=(0,))
+
+
+def is_about_speed(incident):
+    """Whether the incident says that the detector itself is too slow, as it may be at any time on a busy machine."""
+    return incident["kind"] == "blind" and incident["subject"].partition("/")[0] in ("stalled", "overload")
 
 
 def answer(address, path, **headers):

@@ -11,13 +11,14 @@ import pytest
 import zmq
 from etcd import Etcd
 from harness import Detector, Program, Workspace, free_port, until
+from marks import real_time
 from network import Host, Network
-from programs import ROOT, need
+from programs import ROOT, need, set_timeout
 
 SETTINGS = """
-levels: {suspect: timeout=3s}
+levels: {suspect: timeout=1h}
 hold: {max_duration: 1s}
-incidents: {after: 15s}
+incidents: {after: 1h}
 notify: [{exec: 'printf "%s\\0" "$PHI_INCIDENT_TEXT" >> alerts'}]
 """
 PYTHON_NODE = """
@@ -34,16 +35,26 @@ def detector(run: Workspace, *options: object, **keywords) -> Detector:
     return Detector(run, "--config=phi.yaml", *options, **keywords)
 
 
-def await_nodes(watcher: Detector, state: str, count: int) -> None:
-    def has_them() -> bool:
-        nodes = json.loads(watcher.phi("status", "--all", "--json"))["nodes"]
-        return sum(node["levels"]["suspect"]["state"] == state for node in nodes) == count
+def end_wait(*watchers: Detector) -> None:
+    """Lets the alerts come. Until then, the machines have any time to answer."""
+    (watchers[0].run.folder / "phi.yaml").write_text(SETTINGS.replace("after: 1h", "after: 1s"))
+    for watcher in watchers:
+        watcher.program.send_signal(signal.SIGHUP)
 
-    until(f"{count} nodes to be {state}", has_them, watcher.program)
+
+def count_nodes(watcher: Detector, state: str) -> int:
+    nodes = json.loads(watcher.phi("status", "--all", "--json"))["nodes"]
+    return sum(node["levels"]["suspect"]["state"] == state for node in nodes)
+
+
+def await_nodes(watcher: Detector, state: str, count: int) -> None:
+    until(f"{count} nodes to be {state}", lambda: count_nodes(watcher, state) == count, watcher.program)
 
 
 def follow(run: Workspace, watcher: Detector) -> Program:
-    return run.start(run.phi, "watch", "--json", "--from", watcher.endpoints["events"], "--control", watcher.endpoints["control"])
+    feed = run.start(run.phi, "watch", "--json", "--from", watcher.endpoints["events"], "--control", watcher.endpoints["control"])
+    feed.line("up to date")
+    return feed
 
 
 def notices(feed: Program) -> list[tuple[str, str]]:
@@ -107,9 +118,12 @@ def fail_in_three_ways(run: Workspace, has_keys: bool, language: str, loss: floa
         start_node(relaying, group, behind)
     await_nodes(watcher, "trusted", 5)
     network.lose(loss)
+    set_timeout(watcher, "3s")
     process.send_signal(signal.SIGSTOP)
     relay.send_signal(signal.SIGSTOP)
     network.cut([gone])
+    until("three notices", lambda: len(notices(feed)) >= 3, watcher.program)
+    end_wait(watcher)
 
     lines = {"frozen": f"{frozen.address} {HANGS}", "gone": f"{gone.address} {IS_GONE}"}
     for group, line in lines.items():
@@ -132,6 +146,7 @@ def test_a_frozen_process_a_cut_link_and_a_frozen_relay_each_get_their_line(run,
     fail_in_three_ways(run, has_keys, language)
 
 
+@real_time
 @pytest.mark.usefixtures("own_network")
 def test_the_connection_to_a_silent_machine_closes_no_sooner_than_after_a_minute(run):
     network = network_of(run, 2)
@@ -141,6 +156,7 @@ def test_the_connection_to_a_silent_machine_closes_no_sooner_than_after_a_minute
     feed = follow(run, watcher)
     gone.start(run.phi, "beat", "--group=gone", "--node=node", "--every=500ms", "--insecure", "--to", endpoint)
     await_nodes(watcher, "trusted", 1)
+    set_timeout(watcher, "3s")
     network.cut([gone])
     feed.line("host-silent")
     if "timer:(on" in center.call("ss", "--tcp", "--options"):
@@ -163,8 +179,11 @@ def test_a_node_that_only_repeats_its_data_is_not_said_to_hang(run):
         deaf.start(run.phi, "beat", "--group", interval, "--node=node", "--every", interval, "--insecure", "--to", endpoint)
     await_nodes(watcher, "trusted", len(intervals))
     network.cut_towards(deaf)
+    set_timeout(watcher, "3s")
     # A connection on which the detector repeats data of its own may get too few tries for any notice.
     until("a notice", lambda: notices(feed), watcher.program)
+    await_nodes(watcher, "suspected", len(intervals))
+    end_wait(watcher)
     until("the alert", lambda: alerts(run), watcher.program)
     assert {code for _, code in notices(feed)} == {"host-silent"}
 
@@ -176,9 +195,11 @@ def test_nothing_is_claimed_without_an_open_tcp_connection(run):
     targets = {"ipc": watcher.endpoints["heartbeats"], "killed": endpoint, "frozen": endpoint}
     nodes = {group: run.start(run.phi, "beat", "--group", group, "--node=node", "--every=500ms", "--to", to) for group, to in targets.items()}
     await_nodes(watcher, "trusted", 3)
+    set_timeout(watcher, "3s", "--group=ipc,killed")
     nodes["ipc"].send_signal(signal.SIGSTOP)
     nodes["killed"].kill()
     await_nodes(watcher, "suspected", 2)
+    set_timeout(watcher, "3s", "--group=frozen")
     nodes["frozen"].send_signal(signal.SIGSTOP)
     feed.line("host-answers")
     assert notices(feed) == [("frozen", "host-answers")]
@@ -198,6 +219,7 @@ def test_a_gateway_is_not_said_to_hang_for_a_silent_device(run):
         until(what, send, gateway)
 
     send_until("trust in the device", ["cellar", "roof"], lambda: "cellar" in watcher.phi("status", "--state=trusted"))
+    set_timeout(watcher, "3s", "--node=sensors/cellar")
     send_until("the notice", ["roof"], lambda: notices(feed))
     assert "Its program sends for several nodes" in feed.line("host-answers")
     assert HANGS not in feed.log()
@@ -220,10 +242,13 @@ def test_a_mass_failure_asks_a_hundred_connections(run):
             head = struct.pack("<2s8sBBfIIq", b"PH", hashlib.sha256(b"many/" + name).digest()[:8], 1, 2, 0.5, 1, sequence, 0)
             link.send(head + b"\x04many\x03" + name + b"\x02\x00{}")
         time.sleep(0.4)
-        return feed.log().count('"to":"trusted"') >= 2 * len(links) or sequence > 20
+        return count_nodes(watcher, "trusted") == len(links)
 
     until("the nodes to be trusted", send_round)
+    set_timeout(watcher, "3s")
     await_nodes(watcher, "suspected", len(links))
+    until("the notices", lambda: len(notices(feed)) >= 100, watcher.program)
+    end_wait(watcher)
     until("the alert", lambda: "Phi asked the machines of 100 nodes, or their proxies: 100 answered, and 0 did not." in alerts(run))
     assert notices(feed) == [("many", "host-answers")] * 100
 
@@ -238,7 +263,14 @@ def test_the_alert_of_a_cluster_has_the_line(run):
     targets = [f"--to={each.endpoints['heartbeats']}" for each in watchers]
     node = run.start(run.phi, "beat", "--group=frozen", "--node=node", "--every=500ms", *targets)
     until("the cluster's trust", lambda: etcd.count("/phi/shop/present/") == 1)
+    for watcher in watchers:
+        await_nodes(watcher, "trusted", 1)
+    for watcher in watchers:
+        set_timeout(watcher, "3s")
     node.send_signal(signal.SIGSTOP)
+    for watcher in watchers:
+        until("the answer", lambda at=watcher: "host" in json.loads(at.phi("explain", "frozen/node", "--json")), watcher.program)
+    end_wait(*watchers)
     await_alert(run, "frozen/node is down: its heartbeats stopped", f"127.0.0.1 {HANGS}")
 
 
@@ -252,6 +284,7 @@ def test_of_two_relays_on_one_machine_the_silent_one_is_asked(run):
         for group in groups:
             run.start(run.phi, "beat", "--group", group, "--node=node", "--every=500ms", "--to", endpoint)
     await_nodes(watcher, "trusted", 6)
+    set_timeout(watcher, "3s", "--group=d,e,f")
     relays[1].send_signal(signal.SIGSTOP)
     feed.line("host-answers")
     await_nodes(watcher, "suspected", 3)
