@@ -8,7 +8,7 @@ import ssl
 import threading
 
 from harness import Detector, free_port, until
-from programs import check
+from programs import check, is_about_speed
 
 
 class Site(http.server.ThreadingHTTPServer):
@@ -67,7 +67,7 @@ def certificate(run):
 
 
 class ProbingDetector(Detector):
-    """A detector with its own configuration file, whose alerts go to a file."""
+    """A detector with its own configuration file, whose alerts go to a file. It suspects a target only if probes fail, and never for silence."""
 
     def __init__(self, run, targets, *options, name="detector", **settings):
         self.file = run.folder / f"{name}.yaml"
@@ -75,7 +75,8 @@ class ProbingDetector(Detector):
         super().__init__(run, f"--config={self.file}", *options, name=name, **settings)
 
     def write(self, targets):
-        settings = {"incidents": {"after": "200ms"}, "notify": [{"exec": "cat >> alerts; echo >> alerts"}], "probe": targets}
+        settings = {"levels": {"suspect": "timeout=1h"}, "incidents": {"after": "200ms"}, "notify": [{"exec": "cat >> alerts; echo >> alerts"}],
+                    "probe": targets}
         self.file.write_text(json.dumps(settings, ensure_ascii=False))
 
     def reload(self):
@@ -108,4 +109,5 @@ class ProbingDetector(Detector):
         """The incidents in all messages so far."""
         file = self.run.folder / "alerts"
         lines = file.read_text().split("\n")[:-1] if file.exists() else []
-        return [json.loads(line)["data"] for line in lines if line]
+        incidents = [json.loads(line)["data"] for line in lines if line]
+        return [incident for incident in incidents if not is_about_speed(incident)]

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 from etcd import Etcd
-from harness import until
+from harness import JUDGES_REAL_TIME, until
 from programs import need
 from sites import ProbingDetector, Site
 
@@ -62,7 +62,7 @@ def start_detector(run, urls, *options, hosts="", name="detector", settings=""):
     (run.folder / "resolv.conf").write_text(f"nameserver 127.0.0.2\n{settings}")
     (run.folder / "hosts").write_text(hosts)
     script = 'mount --bind resolv.conf /etc/resolv.conf && mount --bind hosts /etc/hosts && exec "$@"'
-    targets = [{"node": node, "url": url, "every": "200ms"} for node, url in urls.items()]
+    targets = [{"node": node, "url": url, "every": "200ms", "timeout": "1h"} for node, url in urls.items()]
     return ProbingDetector(run, targets, *options, name=name, launcher=[need("unshare"), "--mount", "sh", "-c", script, "sh", run.phi])
 
 
@@ -110,7 +110,8 @@ def test_quick_answers_do_not_shorten_the_wait_for_a_slow_one(run, settings, del
     detector.write([{"node": name, "url": f"http://{name}.test/", "every": "200ms"} for name in [*near, "far", "lost"]])
     assert detector.reload()
     await_error(detector, "lost", "cannot resolve lost.test: timeout")
-    assert "name=far.test" not in detector.program.log()
+    if JUDGES_REAL_TIME:
+        assert "name=far.test" not in detector.program.log()
     until("trust in the slow name", lambda: detector.verdicts(len(near) + 2)["far"], detector.program)
 
 
@@ -132,7 +133,7 @@ def test_a_failure_of_all_names_is_one_warning(run):
     start_name_server(run, "127.0.0.2", zone)
     detector = start_detector(run, {name: f"http://{name}.test/" for name in ("shop", "blog", "local")}, hosts="127.0.0.1 local.test\n")
     until("trust", lambda: all(detector.verdicts(3).values()), detector.program)
-    working = dict(zone)
+    working, earlier_log = dict(zone), detector.program.log()
     zone.update(dict.fromkeys(zone, SERVER_FAILURE))
 
     def messages():
@@ -142,7 +143,7 @@ def test_a_failure_of_all_names_is_one_warning(run):
     zone.update(working)
     until("its end", lambda: messages()[-1].get("ended"), detector.program)
     assert len({alert["id"] for alert in messages()}) == 1
-    assert "probe fails" not in detector.program.log()
+    assert "probe fails" not in detector.program.log().removeprefix(earlier_log)
 
 
 def test_a_cluster_warns_once_if_all_detectors_lose_dns(run):

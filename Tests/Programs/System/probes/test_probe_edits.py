@@ -5,6 +5,7 @@ import random
 import pytest
 from etcd import Etcd, encoded
 from harness import until
+from marks import cases
 from programs import need
 from sites import ProbingDetector, Site
 
@@ -17,7 +18,7 @@ def start_site(run):
 
 def targets(site, paths):
     """The label tells the test which URL a node stands for."""
-    return [{"url": site.url + path, "every": "100ms", "timeout": "1m", "labels": {"path": path}} for path in paths]
+    return [{"url": site.url + path, "every": "100ms", "timeout": "1h", "labels": {"path": path}} for path in paths]
 
 
 def await_nodes(detector, paths):
@@ -30,7 +31,7 @@ def await_nodes(detector, paths):
     return until(f"the nodes of {paths}", find, detector.program)
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", cases([1, 2], quickly_one_in=2))
 def test_no_alert_pause_or_tune_passes_to_another_url(run, seed):
     chance = random.Random(seed)
     site = start_site(run)

@@ -78,7 +78,7 @@ class Journey:
 
     def target(self):
         settings = {"expect": self.expect, "status": self.statuses, "follow_redirects": True, "ca_file": "site.crt"}
-        return {"node": str(self.number), "url": self.url, "every": "5s", "timeout": "1m", "failure_threshold": 1} | settings
+        return {"node": str(self.number), "url": self.url, "every": "5s", "timeout": "1h", "failure_threshold": 1} | settings
 
     def works_for_curl(self, run):
         options = ["--location", "--max-redirs", "9", "--cookie", "", "--compressed", "--proto-redir", "=http,https", "--noproxy", "*"]
@@ -101,12 +101,17 @@ def test_the_verdict_equals_that_of_curl(run, seed):
     expected = {str(journey.number): journey.works_for_curl(run) for journey in journeys}
     assert 20 < sum(expected.values()) < 80
     detector = ProbingDetector(run, [journey.target() for journey in journeys])
+    found = {}
 
-    def results():
-        states = {node["node"]: node["state"] for node in detector.status()["nodes"] if node["state"] != "new"}
-        return len(states) == len(journeys) and {name: state != "suspected" for name, state in states.items()}
+    def new_results():
+        nodes = [node for node in detector.status()["nodes"] if node["state"] != "new" and node["node"] not in found]
+        return {node["node"]: node["state"] != "suspected" for node in nodes}
 
-    found = until("a result for each target", results, detector.program)
+    # A slow machine cannot repeat all journeys in each period, and would never finish the long ones. So a target ends with its result.
+    while len(found) < len(journeys):
+        found |= until("a further result", new_results, detector.program)
+        detector.write([journey.target() for journey in journeys if str(journey.number) not in found])
+        assert detector.reload()
     differing = [journeys[int(name)] for name in expected if found[name] != expected[name]]
     assert not differing, "\n".join(f"works for curl: {expected[str(journey.number)]}, {journey}" for journey in differing)
 
@@ -172,7 +177,7 @@ def test_each_spelling_of_an_address_is_the_same_host(run):
     site = Site(run, answer, "::1")
     places = ["", *(f"http://[{host}]:{site.port}" for host in spellings)]
     cases = [(host, place) for host in spellings for place in places]
-    settings = {"every": "200ms", "follow_redirects": False, "headers": {"X-Key": "1"}}
+    settings = {"every": "200ms", "timeout": "1h", "follow_redirects": False, "headers": {"X-Key": "1"}}
     detector = ProbingDetector(run, [{"node": str(number), "url": f"http://[{host}]:{site.port}/{number}/first"} | settings
                                      for number, (host, _) in enumerate(cases)])
     assert not any(detector.verdicts(len(cases)).values())

@@ -3,6 +3,7 @@ import glob
 import json
 import os
 import signal
+import socket
 
 import pytest
 from harness import Detector, Service, free_port, until
@@ -56,8 +57,14 @@ def postgresql(run, port):
 
 
 def configure(run, *items):
-    lines = ["incidents: {after: 500ms}", "notify: [{exec: 'cat >> alerts'}]", "probe:" if items else "", *(f"  - {item}" for item in items)]
+    lines = ["levels: {suspect: timeout=1h}", "incidents: {after: 500ms}", "notify: [{exec: 'cat >> alerts'}]"]
+    lines += ["probe:" if items else "", *(f"  - {item}" for item in items)]
     (run.folder / "phi.yaml").write_text("\n".join(lines))
+
+
+def is_listening(port):
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
 
 
 def explain(detector, node):
@@ -82,6 +89,7 @@ def test_three_servers_stop_and_return(run):
     urls = {"web/shop": f"https://localhost:{web}/health", "db/main": f"tcp://127.0.0.1:{db}", "db/cache": f"tcp://127.0.0.1:{cache}"}
     settings = {"web/shop": "ca_file: site.crt, expect: UP", "db/main": "", "db/cache": r'send: "PING\r\n", expect: +PONG'}
     configure(run, *(f"{{node: {node}, url: '{url}', {QUICKLY}, {settings[node]}}}" for node, url in urls.items()))
+    until("the servers", lambda: all(map(is_listening, (web, db, cache))))
     detector = Detector(run, "--config=phi.yaml")
     for node, server in servers.items():
         await_state(detector, node, "trusted")
