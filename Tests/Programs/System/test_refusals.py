@@ -164,7 +164,8 @@ def test_the_history_shows_a_level_that_the_detector_had_before(run):
 
 
 def test_a_node_is_selected_by_its_whole_name(run):
-    detector = Detector(run)
+    # The headline of 'phi top' names the open incidents of all nodes.
+    detector = Detector(run, variables={"PHI_INCIDENTS": "{after: 1h}"})
     for node in "web/web-10", "web/web-1":
         fail(run, detector, node)
     until("both suspicions", lambda: detector.phi("history", "--level=suspect", "--json").count('"to":"suspected"') == 2)
@@ -175,6 +176,7 @@ def test_a_node_is_selected_by_its_whole_name(run):
         assert all("web-1" in output and "web/web-10" not in output for output in outputs), outputs
         assert [node["node"] for node in json.loads(detector.phi("status", selection, "--json"))["nodes"]] == ["web-1"]
         assert '"web-1"' in watcher.log() and "web-10" not in watcher.log()
+        watcher.kill()
 
 
 @pytest.mark.parametrize("is_quorum", [False, True])
