@@ -7,7 +7,7 @@ import Testing
 @Suite struct `The golden records of releases` {
     private static let releases: [(String, UInt32)] = [
         ("0.2.0", 5), ("0.3.0", 7), ("0.4.0", 8), ("0.5.0", 10), ("0.6.0", 12), ("0.7.0", 13), ("0.8.0", 15),
-        ("0.9.0", 16),
+        ("0.9.0", 16), ("0.10.0", 16),
     ]
 
     private func items(_ entries: [GoldenEntry]) throws -> [RecordingItem] {

@@ -9,7 +9,7 @@ import Testing
 
 @Suite struct `The state schema of a release` {
     private static let releasesWithEventRows = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"]
-    private static let releasesWithBlocks = ["0.6.0", "0.7.0", "0.8.0", "0.9.0"]
+    private static let releasesWithBlocks = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
     private static let releases = releasesWithEventRows + releasesWithBlocks
     private let events: [StoredEvent] = [
         .transition(1), .notice(2), .notice(3, of: "n1"), .transition(4, of: "ü", to: .left, at: "evict"),

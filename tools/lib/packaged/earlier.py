@@ -5,8 +5,8 @@ from pathlib import Path
 from debian_root import ORIGINALS
 from live import ROOT, call
 
-# The commit of the last release, 0.9.0.
-EARLIER_RELEASE = "42728d6a"
+# The commit of the last release, 0.10.0.
+EARLIER_RELEASE = "ffa0cb0d"
 
 
 def earlier_packages(scratch: Path) -> Path:

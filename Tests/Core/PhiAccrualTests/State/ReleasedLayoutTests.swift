@@ -12,7 +12,7 @@ import Testing
     private static let layouts = [
         "0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs, "0.4.0": StateLayout.outages, "0.5.0": StateLayout.runs,
         "0.6.0": StateLayout.absences, "0.7.0": StateLayout.oneHistogram, "0.8.0": StateLayout.carriers,
-        "0.9.0": StateLayout.silentCarriers,
+        "0.9.0": StateLayout.silentCarriers, "0.10.0": StateLayout.silentCarriers,
     ]
 
     /// By the start of an entry's name. The first match counts.
@@ -28,7 +28,7 @@ import Testing
 
     @Test(
         arguments: ["node.txt", "policies.txt"],
-        ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+        ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
     func `give the same parts of a state`(file: String, release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: file, of: release)
@@ -71,7 +71,7 @@ import Testing
         #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 
-    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
     func `give the same nodes, groups, and checkpoint of every detector`(release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: "detectors.txt", of: release)
