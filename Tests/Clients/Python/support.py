@@ -10,11 +10,14 @@ from pathlib import Path
 import phi_detector as phi
 import pytest
 import zmq
-from harness import SOCKETS, Detector, free_port
+from harness import SOCKETS, Detector, free_port, until
 from phi_detector._core.frames import Announcement, Heartbeat
+from time_limits import KEPT_LIMIT
 
 ROOT = Path(__file__).resolve().parents[3]
 BOUND = 60  # s
+#: With these options, a detector suspects no node that the machine keeps from the CPU.
+PATIENT = ("--level=suspect=timeout=1h", "--level=evict=timeout=2h", "--on-close=off", "--hold=off")
 
 
 def needs(module):
@@ -71,6 +74,11 @@ def has_ended(process):
         return True
 
 
+def wait_until_reading(process):
+    """Until the main thread waits in a system call on descriptor 0. Python would not handle a signal that came just before that call."""
+    until("the read of standard input", lambda: Path(f"/proc/{process.pid}/syscall").read_text().split()[1:2] == ["0x0"])
+
+
 class ClientDetector(Detector):
     """Its ports are known before it starts, and stay the same over restarts."""
 
@@ -91,10 +99,22 @@ class ClientDetector(Detector):
         options = {"level": "suspect", "start": "beginning"} | self.keys | options
         return self.bed.stack.enter_context(phi.events(endpoint=self.events, control=self.control, **options))
 
-    def script(self, code, **options):
-        """A program that finds this detector by the variables."""
+    def state(self, node):
+        """None if it does not know the node "group/name"."""
+        group, name = node.split("/")
+        return next((known["state"] for known in self.client.nodes(group=group) if known.get("node") == name), None)
+
+    def expect_silence(self, node, timeout="1s"):
+        """Gives the node a timeout that is longer than its interval, only until it is suspected."""
+        self.client.tune("suspect", f"timeout={timeout}", node=node)
+        until(f"the suspicion of {node}", lambda: self.state(node) == "suspected")
+        self.client.tune("suspect", unset=True, node=node)
+
+    def script(self, code, kept_limit="", **options):
+        """A program that finds this detector by the variables. time_limits.py explains `kept_limit`."""
         code = "import asyncio, ctypes, os, signal, sys, time\nimport phi_detector as phi\n" + textwrap.dedent(code)
-        return self.bed.start(sys.executable, "-u", "-c", code, env=os.environ | self.variables, stdin=subprocess.PIPE, **options)
+        environment = os.environ | self.variables | {KEPT_LIMIT: kept_limit}
+        return self.bed.start(sys.executable, "-u", "-c", code, env=environment, stdin=subprocess.PIPE, **options)
 
 
 class Bed:
@@ -114,3 +134,6 @@ class Bed:
 
     def detector(self, *options, **more):
         return self.planned_detector(*options, **more).start()
+
+    def patient_detector(self, *options, **more):
+        return self.detector(*PATIENT, *options, **more)

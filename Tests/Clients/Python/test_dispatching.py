@@ -26,8 +26,9 @@ def test_new_labels_do_not_wait_for_a_heartbeat(detector, monkeypatch, process, 
             with pytest.raises(ValueError, match="too long"):
                 node.set_labels({"port": "x" * 2000})
             assert node.labels == {"port": "2"}
+        assert changes(view, 1) == ["lost 2 left"]
         with node:
-            assert changes(view, 2) == ["lost 2 left", "joined 2"]
+            assert changes(view, 1) == ["joined 2"]
 
 
 def test_a_node_that_its_invitation_does_not_cover_is_never_known(bed, monkeypatch):

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 import pytest
 from harness import prioritise, until
-from support import BOUND, read
+from marks import real_time
+from support import BOUND, read, wait_until_reading
 
 # Each host runs BODY within a block of the node NAME, and can make another of its tasks fail. `ready` waits for the detector.
 HOSTS = {
@@ -67,15 +68,13 @@ def ready(node):
     until_known()
 
 def stuck(library=ctypes.CDLL):
-    import subprocess
-    subprocess.Popen(["sh", "-c", f"sleep 2; kill {os.getpid()}"])
-    mutex = ctypes.create_string_buffer(64)
-    while True:
-        library(None).pthread_mutex_lock(mutex)
+    # The signal comes from within a call into C, which returns only when the test closes standard input.
+    while phi._sigterm._c_handler() != phi._sigterm._noticing_handler():
+        time.sleep(0.01)
+    library(None).system(b"exec >&- 2>&-; kill %d; read line" % os.getpid())
 
 async def fail_soon():
     await asyncio.to_thread(until_known)
-    await asyncio.sleep(1)
     raise ConnectionError
 
 async def serve():
@@ -85,7 +84,7 @@ async def serve():
 async def time_out():
     task = asyncio.create_task(serve())
     await asyncio.to_thread(until_known)
-    await asyncio.wait_for(task, 1)
+    await asyncio.wait_for(task, 0.01)
 """
 
 
@@ -96,6 +95,8 @@ class Case(NamedTuple):
     status: int | None
     #: What a failure report quotes; None if there must be none.
     failure: str | None = None
+    #: The time limit of the package that has to end the program.
+    kept_limit: str = ""
 
 
 BODIES = {
@@ -104,7 +105,7 @@ BODIES = {
     "exit-3": Case("sys.exit(3)", "suspected", 3, "exit status 3"),
     "sigterm": Case("os.kill(os.getpid(), signal.SIGTERM); time.sleep(60)", "left", -signal.SIGTERM),
     "sigkill": Case("os.kill(os.getpid(), signal.SIGKILL)", "suspected", -signal.SIGKILL),
-    "sigterm-in-c": Case("stuck()", "suspected", -signal.SIGTERM),
+    "sigterm-in-c": Case("stuck()", "suspected", -signal.SIGTERM, kept_limit="_STUCK_TIME"),
 }
 PROGRAMS = {
     "gather": Case("async def main(): await asyncio.gather(serve(), fail_soon())\nasyncio.run(main())", "suspected", 1, "ConnectionError"),
@@ -162,7 +163,7 @@ PROGRAMS = {
             signal.signal(signal.SIGTERM, signal.signal(signal.SIGTERM, print))
             ready(node)
             stuck()
-        """, "suspected", -signal.SIGTERM),
+        """, "suspected", -signal.SIGTERM, kept_limit="_STUCK_TIME"),
     "sigterm-in-job": Case("with phi.job('lab', NAME): os.kill(os.getpid(), signal.SIGTERM)", "suspected", -signal.SIGTERM, "SIGTERM"),
     "leave-at-exit": Case("""
         import atexit
@@ -196,22 +197,22 @@ PROGRAMS = {
             time.sleep(3600)
         """, "suspected", None),
     "sigterm-while-hung": Case("""
+        start = time.monotonic()
         with phi.Node("lab", NAME, min_interval=0.05) as node:
-            # A busy detector learns few gaps, and gives a node five minutes until it has learned some.
-            while not any(known.get("node") == NAME and known["samples"] >= 8 for known in phi.Client(timeout=60).nodes(group="lab")):
+            ready(node)
+            for step in range(1, 4):
+                time.sleep(0.06)
                 node.beat()
-                time.sleep(0.2)
-            time.sleep(4)
+                while phi.Client(timeout=60).explain(f"lab/{NAME}")["node"]["sequence"] < step:
+                    time.sleep(0.05)
+            time.sleep(time.monotonic() - start)  # longer than the three steps together, however long they took
             os.kill(os.getpid(), signal.SIGTERM)
         """, "suspected", -signal.SIGTERM),
-    "sigterm-while-reading": Case("""
-        import subprocess
-        with phi.heartbeat("lab", NAME) as node:
+    "sigterm-with-the-lock": Case("""
+        with phi.heartbeat("lab", NAME, every=0.1, process=True) as node:
             ready(node)
-            subprocess.Popen(["sh", "-c", f"sleep 2; kill {os.getpid()}"])
-            input()
-        """, "left", -signal.SIGTERM),
-    "sigterm-with-the-lock": Case("with phi.heartbeat('lab', NAME, every=0.1, process=True): stuck(ctypes.PyDLL)", "suspected", -signal.SIGKILL),
+            stuck(ctypes.PyDLL)
+        """, "suspected", -signal.SIGKILL, kept_limit="LATEST_END"),
     "second-block": Case("""
         node = phi.heartbeat("lab", NAME)
         for attempt in range(2):
@@ -242,15 +243,18 @@ PROGRAMS = {
 
 def check(bed, cases):
     """Runs the programs side by side."""
-    detector = bed.detector("--hold=off")
-    programs = {name: detector.script(f"NAME = {name!r}\n{PRELUDE}\n{textwrap.dedent(case.code)}", stderr=subprocess.PIPE) for name, case in cases.items()}
+    detector = bed.patient_detector()
+    programs = {
+        name: detector.script(f"NAME = {name!r}\n{PRELUDE}\n{textwrap.dedent(case.code)}", case.kept_limit, stderr=subprocess.PIPE)
+        for name, case in cases.items()}
     for name, case in cases.items():
         if case.status is not None:
             assert programs[name].wait(BOUND) == case.status, (name, programs[name].stderr.read())
+        until(f"the node {name}", lambda name=name: detector.state(f"lab/{name}"))
+        if case.verdict == "suspected" and case.failure is None:
+            detector.client.tune("suspect", "timeout=1s", node=f"lab/{name}")
 
         def outcome(name=name):
-            if not [node for node in detector.client.nodes(group="lab") if node.get("node") == name]:
-                return None
             answer = detector.client.explain(f"lab/{name}")
             reasons = [each["failure"] for each in [*answer["verdicts"], answer] if "failure" in each]
             return answer["node"]["state"], reasons[-1] if reasons else None
@@ -273,7 +277,24 @@ def test_a_goodbye_needs_a_clean_end(bed, names):
     check(bed, {name: PROGRAMS[name] for name in names})
 
 
-def test_a_node_that_is_killed_while_it_loads_is_suspected(detector):
+def test_sigterm_interrupts_a_read_for_the_goodbye(detector):
+    program = detector.script("""
+        with phi.heartbeat("lab", "n"):
+            print("reading")
+            input()
+        """)
+    feed = detector.feed()
+    read(feed, to="learning")
+    assert program.stdout.readline() == "reading\n"
+    wait_until_reading(program)
+    program.terminate()
+    assert program.wait(BOUND) == -signal.SIGTERM
+    read(feed, to="left")
+
+
+@real_time
+def test_a_node_that_is_killed_while_it_loads_is_suspected(bed):
+    detector = bed.detector()
     prioritise(detector.program.pid)
     until("the end of the start", lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
     feed = detector.feed()

@@ -15,11 +15,12 @@ from support import BOUND, ROOT, read
 
 
 def appear(detector, *names, **options):
-    """Each node causes one transition at each level."""
-    for name in names:
-        node = phi.heartbeat("lab", name, every=3600, to=detector.heartbeats, **options)
-        detector.bed.stack.callback(node.stop)
-        until(f"the node {name}", lambda name=name: any(node.get("node") == name for node in detector.client.nodes()))
+    """Each node causes one transition at each level, which is in the event log before the next node starts."""
+    with detector.feed() as feed:
+        for name in names:
+            node = phi.heartbeat("lab", name, every=3600, to=detector.heartbeats, **options)
+            detector.bed.stack.callback(node.stop)
+            read(feed, node=name)
 
 
 def nodes(events):
@@ -192,7 +193,8 @@ def test_parent_and_forked_child_both_go_on_with_a_feed_and_a_client(detector):
     assert program.communicate(timeout=BOUND)[0] == "a 1\n" * 2 and program.returncode == 0
 
 
-def test_a_client_asks_and_changes(detector):
+def test_a_client_asks_and_changes(bed):
+    detector = bed.detector()
     client = detector.client
     appear(detector, "a", labels={"rack": "2"})
     with ThreadPoolExecutor(4) as pool:
@@ -225,7 +227,7 @@ def test_keys_work_on_all_sockets_also_if_the_detector_gets_its_key_later(bed, c
         (bed.folder / "roles" / role).touch(0o600)
         (bed.folder / "roles" / role).write_text(f"{public} *\n")
     keys = {"key": bed.folder / "own.key", "server_key": bed.folder / "detector.pub"}
-    detector = bed.detector()
+    detector = bed.patient_detector()
     feed = detector.feed(**keys)
     with phi.heartbeat("lab", "a", to=detector.heartbeats, **keys), phi.Node("lab", "b", to=detector.heartbeats, process=True, **keys):
         until("the warning", lambda: "lab/a: no detector receives heartbeats" in caplog.text)

@@ -16,7 +16,7 @@ def start_cluster(bed, monkeypatch, first_has_etcd=True):
     etcd = Etcd(bed.stack, 1)
     links = [etcd.option if first_has_etcd else f"--etcd=http://127.0.0.1:{free_port()}", etcd.option, etcd.option]
     detectors = [
-        bed.detector("--cluster=shop", link, f"--name=d{number}", f"--state=d{number}", "--level=suspect=timeout=1h")
+        bed.detector("--cluster=shop", link, f"--name=d{number}", f"--state=d{number}", "--level=suspect=timeout=1h", "--on-close=off")
         for number, link in enumerate(links)]
     for detector in detectors[0 if first_has_etcd else 1:]:
         detector.program.line("joined the cluster")
@@ -38,7 +38,8 @@ def test_all_clients_turn_to_another_detector(bed, monkeypatch, fate):
     detectors = start_cluster(bed, monkeypatch)
     nodes = {name: start_node(bed, detectors, name) for name in ("before", "during", "after")}
     client = phi.Client(timeout=BOUND)
-    epoch = client.status()["epoch"]
+    epoch = detectors[0].client.status()["epoch"]
+    assert len(client.nodes()) == 3
     view = bed.stack.enter_context(phi.members())
     feed = bed.stack.enter_context(phi.events(cursor=bed.folder / "cursor"))
     read(view, kind="live")

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import zmq
+from marks import slow
 from support import BOUND, ROOT
 
 INTERVAL_MS = 100
@@ -32,7 +33,7 @@ def java_example(_bed, endpoint):
     return ["java", "-cp", JEROMQ, ROOT / "examples/java/Node.java", endpoint, "lab", "n", str(INTERVAL_MS)]
 
 
-@pytest.mark.parametrize("command", [phi_beat, c_example, java_example])
+@pytest.mark.parametrize("command", [phi_beat, c_example, pytest.param(java_example, marks=slow)])
 def test_a_sender_that_wakes_sends_no_heartbeat_of_a_past_interval(bed, command):
     send_times = {}  # ns, by sequence number
     with zmq.Context() as context, context.socket(zmq.SUB) as socket:

@@ -13,6 +13,7 @@ from pathlib import Path
 import phi_detector as phi
 import pytest
 from harness import until
+from marks import slow
 from phi_detector._host import threads, zones
 from support import BOUND, ROOT, needs, read, verdicts
 
@@ -127,12 +128,11 @@ def test_a_sender_that_is_killed_is_started_again(detector):
 
 
 def test_a_watchdog_stops_the_heartbeats_until_the_next_pulse(detector, caplog):
-    feed = detector.feed()
     with phi.heartbeat("lab", "n", every=0.1, pulse_timeout=0.5, to=detector.heartbeats) as node:
         for _ in range(2):
-            until("trust", lambda: node.pulse() or detector.client.nodes(state="trusted"))
-            read(feed, to="suspected")
-    assert "heartbeats stop, because pulse() was not called for 0.5 s" in caplog.text
+            until("trust", lambda: node.pulse() or detector.state("lab/n") == "trusted")
+            detector.expect_silence("lab/n")
+        until("the warning", lambda: "heartbeats stop, because pulse() was not called for 0.5 s" in caplog.text)
 
 
 def test_an_idle_event_loop_is_trusted(detector):
@@ -148,9 +148,11 @@ def test_each_call_of_a_decorated_function_is_a_life(detector):
     def double(number):
         return double(number - 1) + 2 if number else 0
 
-    assert (double(1), double(2), double.__name__) == (2, 4, "double")
+    assert double.__name__ == "double"
     feed = detector.feed()
-    assert verdicts(read(feed, to="left") + read(feed, to="left"), "n") == ["learning", "left"] * 2
+    for number in (1, 2):
+        assert double(number) == 2 * number
+        assert verdicts(read(feed, to="left"), "n") == ["learning", "left"]
 
 
 def test_misuse_is_loud(detector, caplog):
@@ -184,6 +186,7 @@ def test_the_types_have_the_values_of_the_manual(kind, heading):
     assert set(re.findall(r"^\| `([a-z-]+)`", section, re.MULTILINE)) == set(typing.get_args(kind))
 
 
+@slow
 @needs("mypy")
 def test_a_type_checker_finds_a_misspelt_verdict_and_key(tmp_path):
     (tmp_path / "user.py").write_text("""import phi_detector as phi

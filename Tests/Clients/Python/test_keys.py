@@ -129,7 +129,7 @@ def keys(bed):
 
 @pytest.fixture
 def secured(bed, keys):
-    detector = bed.detector("--key=detector.key", "--roles=roles", **keys)
+    detector = bed.patient_detector("--key=detector.key", "--roles=roles", **keys)
     detector.variables |= {"PHI_KEY": str(keys["key"]), "PHI_SERVER_KEY": str(keys["server_key"])}
     return detector
 
@@ -142,7 +142,8 @@ def test_each_client_talks_to_the_true_server(secured, keys, monkeypatch, is_lin
             assert changes(view, 1) == ["joined 1"]
         with phi.job("nightly", "backup", every=3600, to=secured.heartbeats, **keys):
             pass
-    assert verdicts(read(secured.feed(), node="backup", to="trusted"), "n")[-1] == "left"
+    read(secured.feed(), node="backup", to="trusted")
+    until("the goodbye", lambda: secured.state("lab/n") == "left")
 
 
 @pytest.mark.parametrize("patch", [

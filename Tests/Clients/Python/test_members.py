@@ -5,6 +5,7 @@ import shutil
 import phi_detector as phi
 import pytest
 from harness import free_port, until
+from marks import real_time
 from phi_detector import testing
 from support import BOUND, ROOT, RawNode, changes, read
 
@@ -72,7 +73,9 @@ def test_the_living_stay_members_while_the_detector_is_away_and_loses_its_state(
         assert changes(view, 1) == ["lost 1 left"]
 
 
+@real_time
 def test_workers_that_die_at_their_first_task_are_known(bed):
+    """No detector acknowledges a heartbeat, so `wait_until_known` gives libzmq a tenth of a second to write it."""
     detector = bed.detector()
     code = "assert phi.heartbeat('workers', str(os.getpid()), process={}).wait_until_known(60); os.kill(os.getpid(), 9)"
     workers = [detector.script(code.format(number == 0)) for number in range(16)]

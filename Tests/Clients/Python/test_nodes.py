@@ -6,11 +6,14 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 
 import phi_detector as phi
 import pytest
 from harness import until
+from marks import real_time
+from phi_detector import _detectors
 from support import BOUND, ROOT, has_ended, read, verdicts
 
 ENDINGS = {
@@ -46,9 +49,11 @@ def test_a_short_life_ends_with_a_goodbye_or_a_failure_report(detector, process)
 
 
 def test_lives_of_milliseconds_are_heard_also_one_after_the_other(detector):
+    feed = detector.feed()
     phi.heartbeat("lab", "n", every=3600, to=detector.heartbeats).leave()
+    events = read(feed, to="left")
     phi.Node("lab", "n", to=detector.heartbeats).fail("disk full")
-    events = read(detector.feed(), to="suspected")
+    events += read(feed, to="suspected")
     assert verdicts(events, "n") == ["learning", "left", "learning", "suspected"] and "disk full" in events[-1].explanation
 
 
@@ -118,7 +123,8 @@ def test_a_log_that_is_stuck_delays_no_heartbeat(bed, detector, process):
 
 
 @pytest.mark.parametrize("process", [False, True])
-def test_a_program_that_never_ends_its_node_exits_quietly_and_is_suspected(detector, process):
+def test_a_program_that_never_ends_its_node_exits_quietly_and_is_suspected(bed, process):
+    detector = bed.detector()  # with the default policy
     program = detector.script(f"""
         phi.heartbeat("lab", "n", every=0.1, process={process})
         feed = phi.events()
@@ -143,8 +149,8 @@ def test_a_hung_loop_is_suspected_until_it_goes_on(detector, process):
             threading.Thread(target=work, daemon=True).start()
         is_working.set()
         read(feed, to="trusted")
-        until("the end of its start", lambda: detector.client.nodes()[0]["samples"] >= 5)
         is_working.clear()
+        detector.expect_silence("lab/n")
         assert read(feed, to="suspected")[-1].cause == "timeout"
         is_working.set()
         read(feed, to="trusted")
@@ -153,42 +159,51 @@ def test_a_hung_loop_is_suspected_until_it_goes_on(detector, process):
         assert sent <= uptime / 0.1 + 1
 
 
+@real_time
+def test_the_default_policy_learns_the_rhythm_of_a_loop_and_finds_its_hang(bed):
+    detector = bed.detector()
+    with phi.Node("lab", "n", min_interval=0.1, to=detector.heartbeats) as node:
+        until("the end of its start", lambda: node.beat() or any(known["samples"] >= 5 for known in detector.client.nodes()))
+        assert read(detector.feed(), to="suspected")[-1].cause == "timeout"
+
+
 def test_with_a_child_process_a_held_lock_is_no_silence_but_a_stopped_or_killed_parent_is(detector):
+    start = time.monotonic()
     program = detector.script("""
         with phi.heartbeat("lab", "thread", every=0.1), phi.heartbeat("lab", "child", every=0.1, process=True):
             input()
             if not (worker := os.fork()):  # it outlives the parent, with all its descriptors
                 sys.stdin.read()
                 os._exit(0)
-            print(worker)
-            ctypes.PyDLL(None).sleep(3600)  # a call into C that keeps the interpreter's lock
+            ctypes.PyDLL(None).system(b"echo %d; read line" % worker)  # a call into C that keeps the interpreter's lock
         """)
 
     def sequence(name):
         return detector.client.explain(f"lab/{name}")["node"]["sequence"]
 
-    def wait_for(name, verdict):
-        until(f"{name} to be {verdict}", lambda: [node for node in detector.client.nodes(state=verdict) if node.get("node") == name])
+    def wait_for_trust(name):
+        until(f"trust in {name}", lambda: detector.state(f"lab/{name}") == "trusted")
 
-    wait_for("thread", "trusted")
-    wait_for("child", "trusted")
+    wait_for_trust("thread")
+    wait_for_trust("child")
     [sender] = children(program)
     print(file=program.stdin, flush=True)
     worker = int(program.stdout.readline())
-    wait_for("thread", "suspected")
-    before = sequence("thread"), sequence("child")
     os.kill(sender, signal.SIGTERM)  # as a service manager does
-    until("ten more heartbeats", lambda: sequence("child") > before[1] + 10)
-    assert sequence("thread") == before[0]
+    # Sequence numbers count intervals, so no heartbeat from before the lock or the signal has a higher number.
+    intervals_so_far = (time.monotonic() - start) / 0.1
+    detector.expect_silence("lab/thread")
+    until("ten more heartbeats", lambda: sequence("child") > intervals_so_far + 10)
+    assert sequence("thread") <= intervals_so_far
 
     program.send_signal(signal.SIGSTOP)
-    wait_for("child", "suspected")
+    detector.expect_silence("lab/child")
     program.send_signal(signal.SIGCONT)
-    wait_for("child", "trusted")
+    wait_for_trust("child")
 
     program.kill()
     until("the end of the sender", lambda: has_ended(sender))
-    wait_for("child", "suspected")
+    detector.expect_silence("lab/child")
     assert not has_ended(worker)
 
 
@@ -218,10 +233,11 @@ def test_a_forked_child_beats_for_its_parent_cannot_end_it_and_can_be_a_node_its
 @pytest.mark.parametrize("process", [False, True])
 def test_several_detectors_hear_a_node_when_they_start_late_or_again(bed, caplog, process):
     caplog.set_level(logging.INFO)
-    early, late = bed.detector(), bed.planned_detector()
+    early = bed.detector("--state=none")  # so an event after its restart shows that the node has connected again
+    late = bed.planned_detector()
     with phi.heartbeat("lab", "n", every=3600, to=[early.heartbeats, late.heartbeats], process=process):
         read(early.feed(), to="learning")
-        until("the warning", lambda: f"lab/n: no detector receives heartbeats at {late.heartbeats}: nothing accepts the connection" in caplog.text)
+        until("the warning", lambda: f"lab/n: no detector receives heartbeats at {late.heartbeats}: " in caplog.text)
         read(late.start().feed(), to="learning")
         until("the report of the late detector", lambda: f"lab/n: a detector receives heartbeats at {late.heartbeats}" in caplog.text)
         early.kill()
@@ -230,10 +246,12 @@ def test_several_detectors_hear_a_node_when_they_start_late_or_again(bed, caplog
         read(detector.feed(), to="left")
 
 
-def test_a_short_life_without_a_detector_is_logged(bed, caplog):
-    with phi.heartbeat("lab", "n", to=bed.planned_detector().heartbeats) as node:
+def test_a_short_life_without_a_detector_is_logged(bed, caplog, monkeypatch):
+    monkeypatch.setattr(_detectors, "_WARNING_DELAY", 3600)
+    away = bed.planned_detector().heartbeats
+    with phi.heartbeat("lab", "n", to=away) as node:
         assert not node.is_subscribed
-    assert "no detector receives heartbeats" in caplog.text
+    assert f"lab/n: no detector receives heartbeats at {away}: nothing accepts the connection" in caplog.text
 
 
 def test_ipv6_is_reached_by_address_and_by_name(bed, monkeypatch):

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from harness import free_port, until
 from marks import cases
-from support import BOUND, RawNode
+from support import BOUND, RawNode, read
 
 NODES = {"web/n1": {"zone": "eu-1"}, "web/n2": {"zone": "us-1"}, "db/n3": {"zone": "eu-2"}, "test/n4": {}}
 # The options, and the numbers of the nodes that they select.
@@ -32,16 +32,28 @@ class Site:
         self.sender = RawNode(bed, self.detector)
         for name, value in self.detector.variables.items():
             monkeypatch.setenv(name, value)
+        self.feed = self.detector.feed()
         self.start_nodes()
 
     def start_nodes(self):
+        """Returns when the event log has each node."""
+        known = {node["node"] for node in self.client.nodes()}
         for name, labels in NODES.items():
             group, node = name.split("/")
             self.sender.beat(1, node, group, **labels)
-        until("all nodes", lambda: len(self.client.nodes()) == len(NODES))
+            if node not in known:
+                read(self.feed, node=node, from_="new", to="learning")
 
     def phi(self, line):
         return subprocess.run([self.bed.program, *line.split(), "--timeout=60s"], capture_output=True, text=True, timeout=2 * BOUND, check=False)
+
+    def status(self, form):
+        """A detector that was kept from the CPU reports that as a problem, which is no problem of the selected nodes."""
+        def answer():
+            done = self.phi(f"status {form}")
+            return not re.search("detector is (stalled|overloaded)", done.stdout) and done
+
+        return until("a detector that listens", answer)
 
     def nodes(self, **options):
         return numbers([node["node"] for node in self.client.nodes(**options)])
@@ -95,7 +107,7 @@ def test_incidents_and_receivers_select_alike(bed, monkeypatch, dead):
     site = Site(bed, monkeypatch, notify=[{"exec": f"cat >> {name}", "name": f"r{name}", **keys} for name, keys in filters.items()])
     site.phi(f"tune timeout=10ms n{dead[0]} n{dead[1]}")
     until("two incidents", lambda: len(site.client.incidents()["open"]) == 2)
-    for form, selected in FORMS.items():
+    for form, selected in cases(FORMS.items(), quickly_one_in=3):
         assert numbers(site.phi(f"incidents {form}").stdout) == dead_among(selected), form
     for file in (bed.folder / name for name in filters):
         until(f"the alerts for {file.name}", lambda file=file: numbers(file.read_text() if file.exists() else "") == dead_among(file.name))
@@ -105,7 +117,7 @@ def test_a_window_takes_lists_and_a_dead_filter_gets_a_warning(bed, monkeypatch)
     windows = [{"group": ["web", "d*", "cache"], "node": "!n2", "cron": "* * * * *", "for": "1h"}]
     site = Site(bed, monkeypatch, maintenance=windows, notify=[{"exec": "true", "name": "team", "group": "wbe"}])
     until("the window", lambda: site.nodes(state="paused") == "13")
-    status = site.phi("status --json")
+    status = site.status("--json")
     assert status.returncode == 0
     assert json.loads(status.stdout)["warnings"] == [
         "the receiver team names group wbe, which matches no node", "a maintenance window names group cache, which matches no node"]
@@ -115,7 +127,7 @@ def test_only_problems_of_the_selected_nodes_fail_the_status(bed, monkeypatch):
     site = Site(bed, monkeypatch, notify=[{"webhook": f"http://127.0.0.1:{free_port()}", "group": "db,test"}])
     site.phi("tune timeout=10ms n4")
     until("the failing receiver", lambda: site.client.status()["receivers"][0].get("failure"))
-    assert [site.phi(f"status {form}").returncode for form in ("", "--group=db", "--group=web")] == [1, 1, 0]
+    assert [site.status(form).returncode for form in ("", "--group=db", "--group=web")] == [1, 1, 0]
     assert site.phi("forget --state=down --group=web").returncode == 1
     assert site.phi("forget --state=down").returncode == 0 and site.nodes() == "123"
 

@@ -10,13 +10,14 @@ import subprocess
 import sys
 
 import pytest
-from harness import until
+from harness import JUDGES_REAL_TIME, until
 from support import BOUND, ROOT, read
 
 RECIPES = dict(re.findall(r"```python file=(\S+)\n(.*?)```", (ROOT / "docs/how-to/python-servers.md").read_text(), re.DOTALL))
 WSGI = """import ctypes
 def app(environment, start_response):
     while environment["PATH_INFO"] == "/hang":
+        open("hangs", "w").close()
         ctypes.CDLL(None).sleep(1)
     start_response("200 OK", [])
     return [b"ok"]
@@ -32,6 +33,15 @@ TASKS = """
 def work(seconds):
     import time
     time.sleep(seconds)
+
+@app.task
+def overrun(seconds):
+    # Does to its process what Celery does when that many seconds have passed, and the time limit with them.
+    import signal
+    global deadline
+    deadline -= seconds
+    os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(3600)
 """
 
 
@@ -44,7 +54,7 @@ class Server:
     """Its nodes in `group` are named after their processes."""
 
     def __init__(self, bed, group, files, *command, **variables):
-        self.bed, self.group, self.detector = bed, group, bed.detector("--hold=off")
+        self.bed, self.group, self.detector = bed, group, bed.patient_detector()
         for name, text in files.items():
             (bed.folder / name).write_text(text)
         self.variables = os.environ | self.detector.variables | variables
@@ -68,11 +78,16 @@ class Server:
         self.trusted_worker()
         assert "failure-reported" not in [event.cause for event in read(self.detector.feed(), kind="live")] and not self.workers("suspected")
 
-    def expect_suspicion(self, harm):
+    def expect_silence(self, harm):
+        worker = self.trusted_worker()
+        harm(worker)
+        self.detector.expect_silence(f"{self.group}/{socket.gethostname()}-{worker}", timeout="2s")
+        return worker
+
+    def expect_failure_report(self, harm):
         worker = self.trusted_worker()
         harm(worker)
         until("the suspicion", lambda: worker in self.workers("suspected"))
-        return worker
 
     def expect_quiet_end(self):
         worker, suspected = self.trusted_worker(), self.workers("suspected")
@@ -98,11 +113,20 @@ def request(bed, path):
 @pytest.mark.parametrize("kind", ["sync", "gevent"])
 def test_gunicorn(bed, kind):
     files = {"gunicorn.conf.py": RECIPES["gunicorn.conf.py"], "web.py": WSGI}
-    server = Server(bed, "web", files, "gunicorn", "--bind=unix:http", f"--worker-class={kind}", "--timeout=8", "--max-requests=2", "web:app", HOME=str(bed.folder))
+    timeout = 8 if JUDGES_REAL_TIME else 3600  # gunicorn also aborts a worker that the machine keeps from the CPU
+    options = ["--bind=unix:http", f"--worker-class={kind}", f"--timeout={timeout}", "--max-requests=2"]
+    server = Server(bed, "web", files, "gunicorn", *options, "web:app", HOME=str(bed.folder))
+
+    def hang(worker):
+        request(bed, "/hang")
+        until("the hang", (bed.folder / "hangs").exists)
+        if not JUDGES_REAL_TIME:
+            os.kill(worker, signal.SIGABRT)  # as gunicorn does after its timeout
+
     server.expect_quiet_replacement(lambda: server.process.send_signal(signal.SIGHUP))
     server.expect_quiet_replacement(lambda: [request(bed, "/") for _ in range(2)])
-    server.expect_suspicion(kill)
-    server.expect_suspicion(lambda _: request(bed, "/hang"))
+    server.expect_silence(kill)
+    server.expect_failure_report(hang)
     server.expect_quiet_end()
     until("the goodbye of the master", lambda: server.detector.client.nodes(group="web-master", state="left"))
 
@@ -111,10 +135,10 @@ def test_gunicorn(bed, kind):
 def test_uvicorn(bed):
     server = Server(bed, "api", {"api.py": RECIPES["api.py"] + ROUTES}, "uvicorn", "--uds=http", "--reload", "api:app")
     server.expect_quiet_replacement((bed.folder / "api.py").touch)
-    hung = server.expect_suspicion(lambda _: request(bed, "/hang"))
+    hung = server.expect_silence(lambda _: request(bed, "/hang"))
     kill(hung)
     (bed.folder / "api.py").touch()
-    server.expect_suspicion(kill)
+    server.expect_silence(kill)
     (bed.folder / "api.py").touch()
     server.expect_quiet_end()
 
@@ -136,12 +160,14 @@ def test_celery(bed):
         bed, "tasks", {"tasks.py": RECIPES["tasks.py"] + TASKS}, "celery", "--app=tasks", "worker", "--concurrency=1", "--max-tasks-per-child=1",
         "--without-mingle", "--without-gossip", CELERY_BROKER_URL=f"redis+socket://{bed.folder}/redis")
 
-    def run_task(seconds, limit):
-        code = f"import tasks; tasks.work.apply_async([{seconds}], time_limit={limit})"
+    def run_task(name, seconds, limit):
+        code = f"import tasks; tasks.{name}.apply_async([{seconds}], time_limit={limit})"
         subprocess.run([sys.executable, "-c", code], cwd=bed.folder, env=server.variables, check=True, timeout=BOUND)
 
-    server.expect_quiet_replacement(lambda: run_task(0, limit=60))
+    server.expect_quiet_replacement(lambda: run_task("work", 0, limit=600))
     server.expect_quiet_replacement(lambda: os.kill(server.trusted_worker(), signal.SIGTERM))  # as a scale-down does
-    server.expect_suspicion(kill)
-    server.expect_suspicion(lambda _: run_task(3600, limit=2))
+    server.expect_silence(kill)
+    server.expect_failure_report(lambda _: run_task("overrun", 200, limit=200))
+    if JUDGES_REAL_TIME:  # the recipe needs a task to begin within a second, and Celery may kill before the report has left
+        server.expect_silence(lambda _: run_task("work", 3600, limit=2))
     server.expect_quiet_end()

@@ -3,7 +3,7 @@ import signal
 import textwrap
 
 import pytest
-from support import BOUND, read
+from support import BOUND, read, wait_until_reading
 
 EXIT = "signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))"
 # Each program says that it is ready, and then waits for its end. A handler that is set late is noticed within a moment.
@@ -34,13 +34,13 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 def ready(node):
     node.wait_until_known(60)
-    while phi._sigterm._c_handler() != phi._sigterm._noticing_handler():
+    while phi._sigterm._c_handler() != phi._sigterm._noticing_handler() or not phi._sigterm._is_noticing:
         time.sleep(0.01)
     print("ready")
 
 def work(node):
     ready(node)
-    os.read(os.pipe()[0], 1)
+    os.read(0, 1)
 """
 
 
@@ -55,6 +55,8 @@ def test_only_sigterm_makes_a_stop(detector, program, number):
         pytest.importorskip("gevent")
     process = detector.script(PRELUDE + textwrap.dedent(PROGRAMS[program]))
     assert process.stdout.readline() == "ready\n"
+    if "work(node)" in PROGRAMS[program]:
+        wait_until_reading(process)
     process.send_signal(number)
     process.wait(BOUND)
     assert cause_of_goodbye(detector) == ("stopped" if number == signal.SIGTERM else None)
@@ -93,6 +95,7 @@ def test_a_job_fails_if_sigterm_ends_it_and_succeeds_if_it_finishes(detector, ha
             sys.stdin.readline()
         """)
     assert program.stdout.readline() == "working\n"
+    wait_until_reading(program)
     program.send_signal(signal.SIGTERM)
     program.stdout.readline()
     program.stdin.close()

@@ -23,7 +23,7 @@ def step(_):
 def main():
     with node:
         pool = multiprocessing.get_context(sys.argv[1]).Pool(2)
-        while not node.wait_until_known(60) or phi.Client(timeout=60).explain("train/main")["node"].get("sequence", 0) < 5:
+        while not any(known["node"] == "main" and known.get("sequence", 0) >= 5 for known in phi.Client(timeout=60).nodes()):
             pool.map(step, range(4), 1)
         pool.apply(call)
         pool.close()
