@@ -53,7 +53,7 @@ class Lint(unittest.TestCase):
             "tools/new": "#!/usr/bin/env python3\ndef untyped(value):\n    return value\n",
             "by-shebang": "#!/usr/bin/env bash\necho $1\n",
             "by-suffix.sh": "# shellcheck shell=sh\necho $1\n",
-            "wrong.go": 'package main\n\nimport "os"\n\nfunc main() {}\n',
+            "wrong.go": 'package main\n\nfunc main() {\n\tunused := 1\n}\n',
             "Raw.java": "class Raw { java.util.List names; }\n",
             "page/unused.js": "const unused = 1;\nexport {};\n",
             "page/mistyped.js": "import { shout } from './old.js';\nshout('a').nothing();\n",
