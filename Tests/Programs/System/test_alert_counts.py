@@ -4,6 +4,7 @@ import subprocess
 import sys
 
 import pytest
+from marks import seeds
 from programs import ROOT
 
 SECOND = 10**9
@@ -30,7 +31,7 @@ def causes(run, truth):
     return [int(number) for number in done.stdout.split()[-4:]]
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", seeds(5, quickly=2))
 def test_each_long_outage_is_one_alert_with_its_cause(run, seed):
     chance = random.Random(seed)
     silences = {"a": [], "b": [], "c": []}
@@ -60,7 +61,7 @@ def test_only_the_first_stall_of_a_group_alerts(run):
     b"why\tnode\tdown_from_ns\tdown_to_ns\nstopped, then started\ta\t500000000000.0\t700000000000\n",
 ])
 def test_a_list_as_people_save_it_reads_like_a_clean_one(run, truth):
-    write_trace(run, {"a": [(500, 200)], "b": []})
+    write_trace(run, {"a": [(500, 200)], "b": []}, seconds=1000)
     assert causes(run, truth) == [1, 0, 0, 0]
 
 
@@ -74,6 +75,6 @@ def test_a_list_as_people_save_it_reads_like_a_clean_one(run, truth):
     (f"{HEADER}\nB\udcfcro,5,7\n", "line 2: the name 'B\ufffdro' is not UTF-8: save the file as UTF-8"),
 ])
 def test_a_bad_list_is_refused_with_its_cause(run, truth, message):
-    write_trace(run, {"a": [(500, 200)], "b": []})
+    write_trace(run, {"a": [], "b": []}, seconds=100)
     done = count(run, truth.encode(errors="surrogateescape"))
     assert done.returncode == 1 and f"trace.truth.csv, {message}" in done.stderr, done.stderr

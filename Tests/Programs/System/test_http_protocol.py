@@ -11,6 +11,7 @@ import time
 import pytest
 from harness import free_port, until
 from live import get
+from marks import seeds
 from programs import check, need
 from served import HTTPDetector
 
@@ -94,7 +95,7 @@ def exchange(chance, number):
 
 def test_pipelined_requests_of_all_kinds_are_answered_in_order(run):
     detector = HTTPDetector(run)
-    for seed in range(6):
+    for seed in seeds(6, quickly=2):
         chance = random.Random(seed)
         # The second header must have arrived when the first request is answered.
         exchanges = [(request("/readyz"), "GET", 200, "ok")] + [exchange(chance, seed * 100 + number) for number in range(40)]

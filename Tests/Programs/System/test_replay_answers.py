@@ -8,6 +8,7 @@ import subprocess
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
+from marks import HAS_FULL_COUNTS, HAS_SLOW_TESTS, cases, seeds, slow
 
 START = datetime(2025, 3, 17, tzinfo=UTC)
 NAMES = ["attic", "cellar", "garage", "garden", "porch"]
@@ -17,13 +18,38 @@ def stamp(seconds, hours=0):
     return (START + timedelta(seconds=seconds)).astimezone(timezone(timedelta(hours=hours))).isoformat(timespec="milliseconds")
 
 
-def replay(run, lines, *options):
-    """The JSON of a replay, and all that the plain command prints. It also writes page.html."""
+def seeds_of_cases(full, different):
+    """All seeds in a soak, one for each different case with 'tools/test --all', and else the first of these."""
+    return range(full) if HAS_FULL_COUNTS else cases(different, quickly_one_in=len(different))
+
+
+def call(run, lines, *options):
     if lines:
         (run.folder / "input").write_text("\n".join(lines) + "\n")
-    done = subprocess.run([run.phi, "replay", "input", *options], cwd=run.folder, capture_output=True, text=True, check=False)
+    done = subprocess.run([run.phi, "replay", "input", *options], cwd=run.folder, env=run.environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    return json.loads(run.output("replay", "input", *options, "--json", "--html", "page.html")), done.stderr + done.stdout
+    return done
+
+
+def replay(run, lines, *options):
+    """The JSON of a replay, and all that the plain command prints. It also writes page.html."""
+    plain = call(run, lines, *options)
+    return json.loads(call(run, None, *options, "--json", "--html", "page.html").stdout), plain.stderr + plain.stdout
+
+
+def report_of(run, lines, *options):
+    """Only the JSON, at half the cost. A soak also asks for the other answers, which must not fail."""
+    if HAS_FULL_COUNTS:
+        return replay(run, lines, *options)[0]
+    return json.loads(call(run, lines, *options, "--json").stdout)
+
+
+def words_of(run, lines, *options):
+    """The same for what the plain command prints. It also writes page.html."""
+    if HAS_FULL_COUNTS:
+        return replay(run, lines, *options)[1]
+    done = call(run, lines, *options, "--html", "page.html")
+    return done.stderr + done.stdout
 
 
 def commands(said):
@@ -62,8 +88,9 @@ def checks(layout, failures, hours=0, is_reversed=False):
     return ([header] if header else []) + (rows[::-1] if is_reversed else rows)
 
 
-@pytest.mark.parametrize("seed", range(3))
-@pytest.mark.parametrize("layout", CHECKS)
+# With the seed 2, the newest row comes first.
+@pytest.mark.parametrize("seed", seeds_of_cases(3, [0, 2]))
+@pytest.mark.parametrize("layout", cases(CHECKS, quickly_one_in=5))
 def test_each_silence_with_a_failed_check_is_an_outage_and_teaches_nothing(run, layout, seed):
     chance = random.Random(f"{layout} {seed}")
     failures, outages = {}, set()
@@ -84,38 +111,39 @@ def test_each_silence_with_a_failed_check_is_an_outage_and_teaches_nothing(run, 
         assert not re.search(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?! UTC)", text)
     assert f"Outages: {len(outages)}<" in page(run)
     # A setting that sleeps through the outages spares no false suspicion, and hides none of them from the report.
-    slow, said = replay(run, None, "--policy", "after=30m")
-    assert slow["outage_list"] == report["outage_list"] and "as many false suspicions" in said
-    assert "with the setting after=30m</h1>" in page(run)
+    if HAS_SLOW_TESTS:
+        sleepy, said = replay(run, None, "--policy", "after=30m")
+        assert sleepy["outage_list"] == report["outage_list"] and "as many false suspicions" in said
+        assert "with the setting after=30m</h1>" in page(run)
 
 
-@pytest.mark.parametrize("layout", PINGS)
+@pytest.mark.parametrize("layout", cases(PINGS, quickly_one_in=4))
 def test_a_lost_ping_is_no_outage(run, layout):
     lost = set(random.Random(layout).sample(range(10, 890, 3), 60))
-    report, _ = replay(run, checks(PINGS[layout], {"attic": lost}))
+    report = report_of(run, checks(PINGS[layout], {"attic": lost}))
     assert (report["gaps"][0]["failed_checks"], report["outages"]) == (60, 0)
 
 
 def test_failed_checks_show_that_the_recorder_ran_through_a_long_outage(run):
     rows = [f"{stamp(10 * number)},{'DOWN' if 500 <= number < 4000 else 'UP'}" for number in range(4500)]
-    report, _ = replay(run, ["time,status", *rows])
+    report = report_of(run, ["time,status", *rows])
     assert (report["outages"], report["periods_left_out"]) == (1, [])
 
 
 @pytest.mark.parametrize("options", [[], ["--pattern", "round done"]])
-@pytest.mark.parametrize("error", ["query failed for report {}", "timeout after {} seconds", "poller round aborted in {} ms"])
+@pytest.mark.parametrize("error", cases(["query failed for report {}", "timeout after {} seconds", "poller round aborted in {} ms"], quickly_one_in=3))
 def test_other_errors_in_a_log_are_no_failed_checks(run, error, options):
     chance = random.Random(error)
     rows = [(60 * number + chance.random(), "INFO poller round done in 7 ms") for number in range(300)]
     rows += [(chance.uniform(0, 17_900), "ERROR " + error.format(chance.randrange(99))) for _ in range(500)]
-    report, _ = replay(run, [f"{stamp(time)} {text}" for time, text in sorted(rows)], *options)
+    report = report_of(run, [f"{stamp(time)} {text}" for time, text in sorted(rows)], *options)
     assert report["inputs"][0]["rows_dropped"]["other_kind"] == 500
     assert (report["samples"], report["outages"], report["never_answered"]) == (300, 0, [])
 
 
 def test_failed_checks_in_other_words_count_if_the_pattern_selects_them(run):
     layout = (None, lambda time, node, ok: f"{time} site {node} is {'UP' if ok else 'DOWN because the connection was refused'}")
-    report, _ = replay(run, checks(layout, {"attic": range(100, 106), "porch": range(300, 302)}), "--pattern", "is UP|is DOWN")
+    report = report_of(run, checks(layout, {"attic": range(100, 106), "porch": range(300, 302)}), "--pattern", "is UP|is DOWN")
     assert (report["nodes"], report["outages"], report["mistakes"]) == (2, 2, 0)
 
 
@@ -135,14 +163,14 @@ def reports(layout, times, chance):
 
 
 @pytest.mark.parametrize("distance", [0, 0.1])
-@pytest.mark.parametrize("layout", REPORTS)
+@pytest.mark.parametrize("layout", cases(REPORTS, quickly_one_in=4))
 def test_copies_of_a_heartbeat_are_one_heartbeat(run, layout, distance):
     chance = random.Random(f"{layout} {distance}")
     interval = chance.choice([16, 60, 300])
     phases = {node: chance.uniform(0, interval) for node in NAMES[:chance.randint(2, 5)]}
     times = {node: [phase + interval * number + distance * copy for number in range(150) for copy in range(chance.randint(2, 4))]
              for node, phase in phases.items()}
-    report, _ = replay(run, reports(layout, times, chance))
+    report = report_of(run, reports(layout, times, chance))
     assert heartbeats(report) == dict.fromkeys(times, 150)
     assert report["suspicions"] == 0 and not report["inputs"][0]["doubtful"]
 
@@ -150,7 +178,7 @@ def test_copies_of_a_heartbeat_are_one_heartbeat(run, layout, distance):
 def test_copies_with_one_sequence_number_raise_no_doubt(run):
     rows = [f"{stamp(300 * number + 20 * index + gateway / 10)},{node},{number}"
             for number in range(100) for index, node in enumerate(NAMES) for gateway in range(3)]
-    report, _ = replay(run, ["time,device,fcnt", *rows])
+    report = report_of(run, ["time,device,fcnt", *rows])
     assert heartbeats(report) == dict.fromkeys(NAMES, 100) and not report["inputs"][0]["doubtful"]
 
 
@@ -158,11 +186,12 @@ def test_close_heartbeats_of_a_fast_or_irregular_node_are_no_copies(run):
     chance = random.Random(1)
     times = {"attic": [number / 2 for number in range(900) if number % 100 > 30],
              "cellar": [time for number in range(60) for time in [7.0 * number] + [7.0 * number + 0.5] * (number % 20 == 0)]}
-    report, _ = replay(run, reports("table", times, chance))
+    report = report_of(run, reports("table", times, chance))
     assert heartbeats(report) == {node: len(own) for node, own in times.items()}
 
 
-@pytest.mark.parametrize("seed", range(40))
+# These seeds give each layout with several nodes, most layouts with one node, and readings with and without a doubt.
+@pytest.mark.parametrize("seed", seeds_of_cases(40, [26, 0, 1, 3, 8, 13, 14, 19, 20, 31, 32]))
 def test_no_printed_command_makes_a_reading_worse_and_no_doubt_withholds_the_answer(run, seed):
     """Nodes are steady, lossy, or checked on demand. Some files hide them in a column that Phi does not take for nodes."""
     chance = random.Random(seed)
@@ -192,16 +221,16 @@ def test_no_printed_command_makes_a_reading_worse_and_no_doubt_withholds_the_ans
     report, said = replay(run, lines)
     assert "Phi found " in said and "would have raised" in said and "alert" in said
     for options in commands(said):
-        after, _ = replay(run, None, *options)
+        after = report_of(run, None, *options)
         assert errors(after) < errors(report) and after["nodes"] >= report["nodes"], options
     column = {"table": "device", "json": "id", "hidden": "type"}.get(layout)
     if column:
-        named, said = replay(run, None, "--node-column", column)
+        named = report_of(run, None, "--node-column", column)
         assert heartbeats(named) == truth and not named["inputs"][0]["doubtful"]
         assert not any("--" in warning for warning in named["inputs"][0]["warnings"])
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", seeds_of_cases(12, [0, 1, 2]))
 def test_a_printed_command_mends_a_misreading_and_keeps_each_lasting_node(run, seed):
     """Steady nodes hide in a column, or among visitors. An irregular node may write the same keys as the visitors."""
     chance = random.Random(seed)
@@ -216,15 +245,17 @@ def test_a_printed_command_mends_a_misreading_and_keeps_each_lasting_node(run, s
         lines = [json.dumps({"time": stamp(time), **record}) for time, record in sorted(records, key=lambda each: each[0])]
     else:
         lines = ["time,type"] + [f"{stamp(interval * number)},{node}" for number in range(200) for node in nodes]
-    _, said = replay(run, lines)
+    said = words_of(run, lines)
     if not has_visitors:
-        assert heartbeats(replay(run, None, *re.search(r"use (--node-column \w+)", said)[1].split())[0]) == truth
+        assert heartbeats(report_of(run, None, *re.search(r"use (--node-column \w+)", said)[1].split())) == truth
     assert not (commands(said) and has_irregular_node)
     for options in commands(said):
-        assert heartbeats(replay(run, None, *options)[0]) == truth
+        assert heartbeats(report_of(run, None, *options)) == truth
 
 
-@pytest.mark.parametrize("seed", range(6))
+# With the seed 2, one poller writes all rows, and with 4, each node has its own phase.
+@slow
+@pytest.mark.parametrize("seed", seeds_of_cases(6, [2, 4]))
 def test_a_silence_of_all_nodes_counts_once_and_hides_no_outage_of_one_node(run, seed):
     chance = random.Random(seed)
     pauses = [range(start, start + chance.randint(40, 60)) for start in (200, 500, 800)]
@@ -241,7 +272,8 @@ def test_a_silence_of_all_nodes_counts_once_and_hides_no_outage_of_one_node(run,
     assert len(report["alerted"]) == 6 and "All nodes were silent 3 times" in said
 
 
-@pytest.mark.parametrize("seed", range(6))
+@slow
+@pytest.mark.parametrize("seed", seeds(6, quickly=1))
 def test_an_advised_wait_spares_false_alerts_and_no_outage(run, seed):
     """Each node of a slow fleet is late once, so that no node has a habit. One node has a real outage."""
     chance = random.Random(seed)
@@ -262,7 +294,9 @@ def test_an_advised_wait_spares_false_alerts_and_no_outage(run, seed):
     assert outlasting == {"gone"}
 
 
-@pytest.mark.parametrize("seed", range(8))
+# The seed is also the number of silences.
+@slow
+@pytest.mark.parametrize("seed", seeds_of_cases(8, [0, 1, 2, 7]))
 def test_the_advice_counts_the_false_alerts_of_the_report(run, seed):
     """Nodes behind one link are silent together, long enough to alert and too briefly for an outage."""
     chance = random.Random(seed)
@@ -277,22 +311,22 @@ def test_the_advice_counts_the_false_alerts_of_the_report(run, seed):
     assert not advised or int(advised[1]) == report["alerts"]
 
 
-@pytest.mark.parametrize("header", [None, "time,host,estado", "time,host,status"])
-@pytest.mark.parametrize("usual", ["Activo", "UP"])
+@pytest.mark.parametrize("header", cases([None, "time,host,estado", "time,host,status"], quickly_one_in=3))
+@pytest.mark.parametrize("usual", cases(["Activo", "UP"], quickly_one_in=2))
 def test_an_unknown_status_is_in_the_answer_in_place_of_no_outages(run, header, usual):
     layout = (header, lambda time, node, ok: f"{time},{node},{usual if ok else 'Parado'}")
-    _, said = replay(run, checks(layout, {"attic": range(100, 130), "porch": []}))
+    said = words_of(run, checks(layout, {"attic": range(100, 130), "porch": []}))
     for text in said, page(run):
         assert "no outages" not in text and re.search(r'The outages are unknown, because .*"Parado"', text)
         assert "set nothing" not in text
-    _, said = replay(run, None, "--success-values", usual)
+    said = words_of(run, None, "--success-values", usual)
     assert "Phi found 1 outage." in said and "does not know" not in said
 
 
-@pytest.mark.parametrize("returns", [False, True])
+@pytest.mark.parametrize("returns", cases([False, True], quickly_one_in=2))
 def test_the_chart_shows_phi_rising_while_all_nodes_are_silent(run, returns):
     checks = [f"{stamp(second)},attic,{'DOWN' if 600 <= second < 1200 else 'UP'}" for second in range(1800 if returns else 1200)]
-    replay(run, ["time,site,status", *checks])
+    words_of(run, ["time,site,status", *checks])
     chart = page(run).partition("φ over time")[2].partition("</figure>")[0]
     heights = {float(x): float(bottom) - float(top) for x, bottom, top in re.findall(r'class="[^"]*stroke[^>]* d="M([\d.]+) ([\d.]+)L\1 ([\d.]+)', chart)}
     first, last = min(heights), max(heights)
