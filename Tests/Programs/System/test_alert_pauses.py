@@ -6,22 +6,14 @@ from datetime import UTC, datetime
 import pytest
 from etcd import Etcd
 from harness import Detector, Service, free_port, until
+from programs import FailingNode
 
 SETTINGS = """
-levels: {suspect: timeout=3s}
+levels: {suspect: timeout=1h}
 incidents: {after: 1s}
 notify: [{exec: 'cat >> %s'}]
 """
 WINDOW = "maintenance: [{group: shop, cron: '* * * * *', for: 1m, alerts_only: true}]\n"
-
-
-def start_node(run, name, watchers):
-    group, node = name.split("/")
-    targets = [f"--to={watcher.endpoints['heartbeats']}" for watcher in watchers]
-    program = run.start(run.phi, "beat", "--group", group, "--node", node, "--every=300ms", *targets)
-    for watcher in watchers:
-        until(f"{name} to be trusted", lambda watcher=watcher: node in watcher.phi("status", "--state=trusted"), watcher.program)
-    return program
 
 
 def paged(run, file):
@@ -39,7 +31,7 @@ def silenced(watcher):
 
 def await_page_of_other_node(run, name, watchers, files):
     """A page that comes after the one that must not come."""
-    start_node(run, name, watchers).kill()
+    FailingNode(run, name, *watchers).fail()
     for file in files:
         until(f"the page of {name} in {file}", lambda file=file: name in paged(run, file), watchers[0].program)
         assert "shop/backend" not in paged(run, file)
@@ -50,7 +42,7 @@ def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run
     (run.folder / "phi.yaml").write_text(SETTINGS % "alerts" + (WINDOW if kind == "window" else ""))
     (run.folder / "watch.yaml").write_text(SETTINGS.replace("1s", "5s") % "remote")
     watcher = Detector(run, "--config=phi.yaml", "--state=state")
-    backend = start_node(run, "shop/backend", [watcher])
+    backend = FailingNode(run, "shop/backend", watcher)
     if kind == "request":
         assert "Hooks still run" in watcher.phi("pause", "--group=shop", "--for=1h", "--alerts-only", statuses=(0,))
     sockets = ["--from", watcher.at["events"], "--control", watcher.at["control"]]
@@ -59,7 +51,7 @@ def test_subscribers_learn_of_a_death_at_once_and_people_when_the_pause_ends(run
     remote = Service(run, run.phi, "watch", "--notify=watch.yaml", "--state=remote-state", *sockets)
     files = ["alerts", "remote"]
 
-    backend.kill()
+    backend.fail()
     members.line('"lost"')
     until("a silenced incident", lambda: silenced(watcher) == ["shop/backend"], watcher.program)
     lost = datetime.now(UTC)
@@ -90,12 +82,12 @@ def test_a_pause_at_one_detector_of_a_cluster_holds_at_all_of_them(run):
         Detector(run, "--config=phi.yaml", "--cluster=shop", etcd.option, f"--name={name}", f"--state={name}", name=name,
                  endpoints={"heartbeats": f"tcp://127.0.0.1:{free_port()}"})
         for name in ("d1", "d2", "d3")]
-    backend = start_node(run, "shop/backend", watchers)
+    backend = FailingNode(run, "shop/backend", *watchers)
     watchers[1].phi("pause", "shop/backend", "--for=1h", "--alerts-only", statuses=(0,))
     for file, source in [("from-etcd", [etcd.option]), ("from-detector", ["--from", watchers[0].at["events"], "--control", watchers[0].at["control"]])]:
         (run.folder / f"{file}.yaml").write_text(SETTINGS.replace("1s", "5s") % file)
         run.start(run.phi, "watch", "--cluster=shop", *source, f"--notify={file}.yaml", "--state=none").line("up to date")
-    backend.kill()
+    backend.fail()
     for watcher in watchers:
         until("a silenced incident", lambda watcher=watcher: silenced(watcher) == ["shop/backend"], watcher.program)
         assert "backend" in watcher.phi("status", "--state=suspected")

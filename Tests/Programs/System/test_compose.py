@@ -93,9 +93,9 @@ def test_one_start_gives_a_page_nodes_and_an_alert_and_a_restart_loses_nothing(e
     compose.up(node=4)
     wait_for(compose.containers["node"])
     detector = compose.containers["detector"][0]
-    until("the dead node to be replaced", lambda: "no open incident" in detector.execute("phi", "incidents").stdout)
+    until("the dead node to be replaced", lambda: "no open incident" in detector.execute("phi", "incidents", "--timeout=60s").stdout)
     assert (printed_token(compose), ask("status")["epoch"]) == (token, epoch)
-    assert re.findall(r"(\w+) is down", detector.execute("phi", "incidents", "--since=1h").stdout) == [dead.name]
+    assert re.findall(r"(\w+) is down", detector.execute("phi", "incidents", "--since=1h", "--timeout=60s").stdout) == [dead.name]
     assert detector.execute("grep", "-c", "^[^#]", "keys/roles/tokens", "keys/roles/publishers").stdout.split() == [
         "keys/roles/tokens:2", "keys/roles/publishers:1"]
     assert detector.execute("sh", "-c", "phi keygen --token me >>keys/roles/tokens").returncode == 0

@@ -182,6 +182,7 @@ def test_a_detector_with_a_varied_fleet_answers_each_operation_as_described(run,
     client.listen("view=fleet&follow=shop/hung", "hello", "snapshot", "state", "live", "beacon", "overview", "names", "cells", "node")
     client.listen("follow=a/unknown&tail=1", "node", "message")
 
+    until("its incident", lambda: any("shop/hung" in incident["nodes"] for incident in client.get("incidents")["open"]))
     nodes["shop/hung"].send_signal(signal.SIGCONT)
     until("an ended incident", lambda: client.get("incidents")["closed"])
     make_every_change(client)

@@ -11,6 +11,8 @@ from pathlib import Path
 import pytest
 from etcd import Etcd
 from harness import Detector, Service, free_port, until
+from marks import real_time
+from programs import FailingNode
 
 
 class Database:
@@ -50,13 +52,18 @@ def verdict(detector, node, level):
     return next((each["levels"][level].get("verdict") for each in nodes if each["node"] == node), None)
 
 
+def evict_after(detector, timeout):
+    detector.phi("tune", f"evict=timeout={timeout}", statuses=(0,))
+
+
 def test_a_replica_is_promoted_once_after_a_kill_and_never_after_an_outage_that_has_ended(run):
     primary = Database(run)
     replica = Database(run, primary)
-    ready = [str(primary.programs / "pg_isready"), *primary.address]
+    ready = [str(primary.programs / "pg_isready"), *primary.address, "--timeout=0"]
+    # The timeout of the eviction is short only while the primary is down.
     (run.folder / "phi.yaml").write_text(json.dumps({
-        "levels": {"suspect": "timeout=5s", "evict": "timeout=6s"},
-        "probe": [{"node": "db/main", "livenessProbe": {"exec": {"command": ready}, "periodSeconds": 1, "timeoutSeconds": 5}}]}))
+        "levels": {"suspect": "timeout=5s", "evict": "timeout=1h"},
+        "probe": [{"node": "db/main", "livenessProbe": {"exec": {"command": ready}, "periodSeconds": 1, "timeoutSeconds": 600}}]}))
     detector = Detector(run, "--config=phi.yaml")
     until("trust", lambda: verdict(detector, "main", "evict") == "trusted", detector.program)
     promote = f"echo >>promotions; {primary.programs}/psql {' '.join(replica.address)} -c 'select pg_promote()'"
@@ -68,14 +75,17 @@ def test_a_replica_is_promoted_once_after_a_kill_and_never_after_an_outage_that_
 
     primary.server.send_signal(signal.SIGINT)
     primary.server.wait(120)
+    evict_after(detector, "6s")
     until("the eviction", lambda: verdict(detector, "main", "evict") == "suspected", detector.program)
     primary.start()
+    evict_after(detector, "1h")
     until("the recovery", lambda: verdict(detector, "main", "evict") == "trusted", detector.program)
     watcher.start()
     watcher.program.line("no command for event", "the suspicion is over")
     assert replica.role() == "replica"
 
     primary.server.kill()
+    evict_after(detector, "6s")
     until("the promotion", lambda: replica.role() == "primary", watcher.program)
     watcher.program.stop()
     watcher.start()
@@ -88,7 +98,7 @@ def test_a_replica_is_promoted_once_after_a_kill_and_never_after_an_outage_that_
 def test_a_hook_waits_while_the_dead_node_is_paused(run, source):
     cluster = [] if source == "detector" else ["--cluster=shop", Etcd(run, 1).option]
     detector = Detector(run, "--level=suspect=timeout=1h", *cluster)
-    run.output("beat", "--node=db/main", "--to", detector.at["heartbeats"], "--", "sh", "-c", "sleep 3; exit 1")
+    FailingNode(run, "db/main", detector).fail()
     until("the suspicion", lambda: verdict(detector, "main", "suspect") == "suspected", detector.program)
     detector.phi("pause", "db/main", "--for=1h", statuses=(0,))
     sockets = ["--from", detector.at["events"], "--control", detector.at["control"]]
@@ -100,10 +110,11 @@ def test_a_hook_waits_while_the_dead_node_is_paused(run, source):
     until("the command", (run.folder / "promoted").exists, watcher)
 
 
+@real_time
 def test_a_hook_waits_until_a_restarted_detector_could_have_heard_the_node(run):
     detector = Detector(run, "--level=suspect=timeout=1h")
     beat = [run.phi, "beat", "--node=db/main", "--to", detector.at["heartbeats"]]
-    run.output(*beat[1:], "--", "sh", "-c", "sleep 3; exit 1")
+    FailingNode(run, "db/main", detector).fail()
     until("the suspicion", lambda: verdict(detector, "main", "suspect") == "suspected", detector.program)
     watcher = run.start(
         run.phi, "watch", "--from", detector.at["events"], "--control", detector.at["control"], "--group=db", "--to=suspected",

@@ -7,29 +7,35 @@ import urllib.request
 
 import pytest
 from harness import Detector, free_port, until
+from programs import is_about_speed
 
 SETTINGS = """
+levels: {suspect: timeout=1h}
 join_within: 2s
-retention: 4s
 incidents: {after: 1s}
 groups: {optional: {min_trusted: 0}}
 notify: [{exec: 'cat >> alerts'}]
 """
 
 
+def start_detector(run, *options):
+    (run.folder / "phi.yaml").write_text(SETTINGS)
+    return Detector(run, "--config=phi.yaml", "--state=state", *options, endpoints={"http": f"127.0.0.1:{free_port()}"})
+
+
 @pytest.fixture
 def detector(run):
-    (run.folder / "phi.yaml").write_text(SETTINGS)
-    return Detector(run, "--config=phi.yaml", "--state=state", endpoints={"http": f"127.0.0.1:{free_port()}"})
+    return start_detector(run)
 
 
 def incidents(detector):
-    return {incident["subject"]: incident for incident in json.loads(detector.phi("incidents", "--json"))["open"]}
+    found = json.loads(detector.phi("incidents", "--json"))["open"]
+    return {incident["subject"]: incident for incident in found if not is_about_speed(incident)}
 
 
-def nodes(detector, state):
+def nodes(detector, *states):
     found = json.loads(detector.phi("status", "--all", "--json"))["nodes"]
-    return {f"{node['group']}/{node['node']}" for node in found if node["levels"]["suspect"]["state"] == state}
+    return {f"{node['group']}/{node['node']}" for node in found if node["levels"]["suspect"]["state"] in states}
 
 
 def beat(detector, name, *options, **keywords):
@@ -37,7 +43,7 @@ def beat(detector, name, *options, **keywords):
     if "stdin" in keywords:
         until(name, lambda: print(name.split("/")[1], file=node.stdin, flush=True) or name in nodes(detector, "trusted"), node)
     else:
-        until(name, lambda: name in nodes(detector, "trusted") | nodes(detector, "left"), node)
+        until(name, lambda: name in nodes(detector, "trusted", "left"), node)
     return node
 
 
@@ -61,7 +67,8 @@ def test_a_time_limit_and_leave_are_no_stops(detector):
     assert list(until("the incident", lambda: incidents(detector), detector.program)) == ["stopped"]
 
 
-def test_the_alert_outlasts_retention_and_restarts_until_a_node_comes_or_the_group_is_forgotten(detector):
+def test_the_alert_outlasts_retention_and_restarts_until_a_node_comes_or_the_group_is_forgotten(run):
+    detector = start_detector(run, "--retention=4s")
     for name in ("db/a", "web/a"):
         beat(detector, name, f"--node={name}").stop()
     until("both incidents", lambda: len(incidents(detector)) == 2, detector.program)
@@ -75,7 +82,8 @@ def test_the_alert_outlasts_retention_and_restarts_until_a_node_comes_or_the_gro
     detector.phi("forget", "db/a")
     until("the ends", lambda: not incidents(detector), detector.program)
     closed = json.loads(detector.phi("incidents", "--json", "--all"))["closed"]
-    assert {incident["subject"]: incident["end_reason"] for incident in closed} == {"db": "forgotten", "web": "recovered"}
+    reasons = {incident["subject"]: incident["end_reason"] for incident in closed if not is_about_speed(incident)}
+    assert reasons == {"db": "forgotten", "web": "recovered"}
 
 
 def test_the_targets_of_a_stopped_prober_alert_until_they_are_forgotten(detector):

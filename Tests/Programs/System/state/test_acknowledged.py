@@ -11,6 +11,7 @@ import subprocess
 import pytest
 from harness import Detector, free_port, until
 from live import get
+from marks import real_time
 from programs import InvitingDetector, need
 
 
@@ -39,6 +40,7 @@ def test_each_ping_is_flushed_between_its_request_and_its_answer(run):
     assert len(re.findall("q[wf]*?w+f[wf]*a", steps)) == 20, steps
 
 
+@real_time
 def test_pings_share_a_slow_flush(run):
     detector = traced_detector(run, "--seccomp-bpf", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=200ms")
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
@@ -68,7 +70,8 @@ def test_no_other_user_can_read_state_recordings_or_backups(run):
     detector.invite("--revoke=web")
     detector.phi("backup", "backup", statuses=(0,))
     with (run.folder / "redirected").open("wb") as file:
-        subprocess.run([run.phi, "backup", "-", f"--control={detector.at['control']}"], stdout=file, env=run.environment, check=True)
+        line = [run.phi, "backup", "-", f"--control={detector.at['control']}", "--timeout=60s"]
+        subprocess.run(line, stdout=file, env=run.environment, check=True)
     run.output("restore", "redirected", "--state=restored", statuses=(0,))
     paths = [run.folder / name for name in ("backup", "redirected", "recording", "restored")]
     paths += [path for name in ("detector", "recording", "restored") for path in (run.folder / name).iterdir()]
@@ -80,7 +83,7 @@ def test_no_other_user_can_read_state_recordings_or_backups(run):
 def test_a_backup_has_the_key_if_the_command_can_read_it(run, target):
     def back_up():
         with (run.folder / "output").open("wb") as output:
-            line = [run.phi, "backup", target, f"--control={detector.at['control']}"]
+            line = [run.phi, "backup", target, f"--control={detector.at['control']}", "--timeout=60s"]
             done = subprocess.run(line, stdout=output, stderr=subprocess.PIPE, cwd=run.folder, env=run.environment, check=True)
         if target == "-":
             shutil.move(run.folder / "output", run.folder / "backup")

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from harness import Detector, Service, free_port, until
+from programs import FailingNode
 
 
 def homes(run):
@@ -25,6 +26,12 @@ def alerts(run):
     return (run.folder / "alerts").read_text() if (run.folder / "alerts").exists() else ""
 
 
+def steps_of_nodes(run):
+    """The type of each message about a node. On a busy machine, a watcher may also report a detector that it misses."""
+    messages = map(json.loads, alerts(run).split("\n")[:-1])
+    return [message["type"] for message in messages if message["data"]["kind"] != "blind"]
+
+
 def attempt(run, *arguments, **variables):
     return subprocess.run([run.phi, *arguments], cwd=run.folder, env=run.environment | variables, capture_output=True, text=True,
                           timeout=120, check=False)
@@ -39,12 +46,12 @@ def test_a_node_that_dies_during_a_restart_alerts(run, kind):
                         endpoints={"heartbeats": f"tcp://127.0.0.1:{port}"} if kind == "port" else {},
                         variables={"STATE_DIRECTORY": str(run.folder / "unit")} if kind == "unit" else {})
     node = start_node(run, detector, "web-1")
-    run.output("tune", "--group=web", "timeout=1500ms", "--control", detector.at["control"])
+    detector.phi("tune", "--group=web", "timeout=1500ms")
     assert detector.program.stop() == 0
     node.kill()
     detector.start()
     until("the alert", lambda: "web/web-1" in alerts(run), detector.program)
-    assert "timeout=1.5s" in run.output("tune", "--group=web", "--control", detector.at["control"]).replace("1500ms", "1.5s")
+    assert "timeout=1.5s" in detector.phi("tune", "--group=web").replace("1500ms", "1.5s")
     assert Path(detector.at["state"], "phi.sqlite").exists()
     expected = {"port": [f"detector-{port}"], "agent": [f"agent-{port}"], "unit": [], "file": [Path(detector.at["state"]).name]}
     assert homes(run) == expected[kind]
@@ -77,7 +84,7 @@ def test_invitations_and_restores_find_the_detector(run):
     options = {"endpoints": {"heartbeats": f"tcp://127.0.0.1:{port}"}}
     detector = Detector(run, f"--listen=127.1.{port // 256}.{port % 256}", **options)
     assert "phi join " in run.output("invite", "web", statuses=(0,))
-    run.output("backup", "backup", f"--control={detector.endpoints['control']}", statuses=(0,))
+    run.output("backup", "backup", f"--control={detector.endpoints['control']}", "--timeout=60s", statuses=(0,))
     assert detector.program.stop() == 0
     assert detector.at["state"] in run.output("restore", "backup", statuses=(0,))
 
@@ -91,16 +98,16 @@ def test_invitations_and_restores_find_the_detector(run):
 
 def test_a_watcher_remembers_its_alerts_for_each_source(run):
     (run.folder / "watch.yaml").write_text("incidents: {after: 200ms}\nnotify: [{exec: 'cat >> alerts'}]\n")
-    detectors = [Detector(run, "--state=none", name=name) for name in ("first", "second")]
+    detectors = [Detector(run, "--state=none", "--level=suspect=timeout=1h", name=name) for name in ("first", "second")]
     watchers = [Service(run, run.phi, "watch", "--notify=watch.yaml", f"--from={each.at['events']}", f"--control={each.at['control']}")
                 for each in detectors]
     for watcher in watchers:
         watcher.program.line("the state of alerts is in")
-    start_node(run, detectors[0], "web-1").kill()
-    until("the alert", lambda: "incident.opened" in alerts(run), watchers[0].program)
+    FailingNode(run, "web/web-1", detectors[0]).fail()
+    until("the alert", lambda: "incident.opened" in steps_of_nodes(run), watchers[0].program)
     watchers[0].program.stop()
     start_node(run, detectors[0], "web-1")
     watchers[0].start()
-    until("its end", lambda: "incident.closed" in alerts(run), watchers[0].program)
-    assert alerts(run).count("incident.opened") == 1
+    until("its end", lambda: "incident.closed" in steps_of_nodes(run), watchers[0].program)
+    assert steps_of_nodes(run).count("incident.opened") == 1
     assert len(homes(run)) == 2
