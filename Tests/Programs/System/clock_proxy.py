@@ -66,14 +66,18 @@ class ClockProxy:
             front = sockets.enter_context(context.socket(zmq.ROUTER))
             front.bind(self.control)
             backs = {}
+            poller = zmq.Poller()
+            poller.register(front, zmq.POLLIN)
             while not self._has_ended:
-                if not self._is_open.wait(0.05):
+                poller.poll(200)
+                if not self._is_open.wait(0.2):
                     continue
-                if front.poll(10):
+                if front.poll(0):
                     client, request = front.recv_multipart()
                     if client not in backs:
                         backs[client] = sockets.enter_context(context.socket(zmq.DEALER))
                         backs[client].connect(self._endpoints["control"])
+                        poller.register(backs[client], zmq.POLLIN)
                     backs[client].send(request)
                 for client, back in backs.items():
                     if back.poll(0):
