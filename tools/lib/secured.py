@@ -98,7 +98,7 @@ class SecuredDetector(Detector):
         return self.fleet.publisher(self.at["heartbeats"], name, self.name)
 
     def until(self, what, find):
-        return until(what, find, self.program, 60)
+        return until(what, find, self.program)
 
     def status(self):
         return ask(self.admin, "status")["ok"]

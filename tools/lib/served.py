@@ -1,12 +1,13 @@
 """A detector that serves HTTP, a listener of its events, and a browser for its page."""
 import contextlib
 import http.client
+import itertools
 import json
 import socket
 import urllib.parse
 
 import zmq
-from harness import Detector, free_port, unless_given, until
+from harness import MAX_WAIT, Detector, free_port, unless_given, until
 from live import get, require
 from secured import heartbeat
 
@@ -41,31 +42,56 @@ class HTTPDetector(Detector):
     def swarm(self, nodes, *options):
         return self.run.start(self.run.phi, "swarm", "--to", self.at["heartbeats"], "--nodes", nodes, *unless_given("--for=1h", options), *options)
 
-    def announce(self, names, **frame):
-        """Adds nodes that are not suspected for hours."""
+    def publisher(self):
+        """A socket for heartbeats that is connected."""
         node = self.run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
         node.linger, node.sndhwm, node.rcvtimeo = 0, 0, 60_000
         node.connect(self.at["heartbeats"])
         node.recv()
+        return node
+
+    def announce(self, names, **frame):
+        """Adds nodes that are not suspected for hours."""
+        node = self.publisher()
         expected = self.get("status")["nodes"] + len(names)
         for name in names:
             node.send(heartbeat(name, 0, **frame))
         until("the nodes", lambda: self.get("status")["nodes"] >= expected, self.program)
 
+    def announce_with_gaps(self, name):
+        """Adds a node with an interval of a minute, and with ten gaps. Of a node with a short interval, a late detector keeps no gaps."""
+        self.announce([name], interval=60)
+        node, sequences = self.publisher(), itertools.count(1)
+
+        def has_gaps():
+            node.send(heartbeat(name, next(sequences), interval=60))
+            return len(self.get("node", node=name)["arrivals"]) >= 10
+        until(f"gaps of {name}", has_gaps, self.program)
+
     def headers(self, token):
         return {"Authorization": f"Bearer {self.tokens.get(token, token)}"} if token else {}
 
+    def _answered(self, ask):
+        """Status and text. A detector that was kept from the CPU for two seconds answers 503 until its loop has run again."""
+        return until("an answer of the detector", lambda: (answer := ask())[0] != 503 and answer, self.program)
+
+    def fetch(self, path, **headers):
+        """Status and text."""
+        return self._answered(lambda: get(self.address, path, **headers))
+
     def get(self, path, **parameters):
-        status, text = get(self.address, f"/api/v1/{path}?{urllib.parse.urlencode(parameters, doseq=True)}")
+        status, text = self.fetch(f"/api/v1/{path}?{urllib.parse.urlencode(parameters, doseq=True)}")
         assert status == 200, (path, status, text)
         return json.loads(text)
 
     def post(self, path, token=None, **body):
         """Status and answer."""
-        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=120)) as connection:
-            connection.request("POST", f"/api/v1/{path}", json.dumps(body), self.headers(token))
-            response = connection.getresponse()
-            return response.status, json.loads(response.read())
+        def ask():
+            with contextlib.closing(http.client.HTTPConnection(self.address, timeout=120)) as connection:
+                connection.request("POST", f"/api/v1/{path}", json.dumps(body), self.headers(token))
+                response = connection.getresponse()
+                return response.status, json.loads(response.read())
+        return self._answered(ask)
 
     def metric(self, name):
         status, text = get(self.address, "/metrics")
@@ -113,11 +139,11 @@ class Listener:
 def open_page(run, address, script="", arguments=(), **settings):
     """A tab of Debian's Chromium, driven over its DevTools protocol. `errors` and `requested` grow."""
     from playwright.sync_api import expect, sync_playwright
-    expect.set_options(timeout=60_000)
+    expect.set_options(timeout=MAX_WAIT * 1000)
     browser = run.enter_context(sync_playwright()).chromium.launch(executable_path=require(CHROMIUM, "chromium"), args=arguments)
     run.callback(browser.close)
     page = browser.new_page(**settings)
-    page.set_default_timeout(60_000)
+    page.set_default_timeout(MAX_WAIT * 1000)
     page.errors, page.requested = [], []
     page.on("console", lambda message: message.type == "error" and page.errors.append(message.text))
     page.on("pageerror", lambda error: page.errors.append(f"{error} {error.stack}"))
