@@ -1,12 +1,12 @@
 """The HTTP API of a running detector."""
-import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-from harness import until
-from live import Run, get
+from harness import JUDGES_REAL_TIME, until
+from live import Run
+from secured import heartbeat
 from served import UNUSUAL_NAMES, HTTPDetector, Listener
 
 
@@ -38,34 +38,30 @@ def reads(run):
         ("overview?node=" + "b" * 258, 400, "257"), ("events?" + "node=a&" * 17, 400, "16"), ("nodes?label=token=a", 200, "[]"),
         ("node?node=a/b", 404, "a/b"), ("log?epoch=1", 410, "epoch"), ("events?level=x", 400, "suspect"), ("../../etc/passwd", 404, "unknown path"),
     ]:
-        answer = get(detector.address, f"/api/v1/{path}")
+        answer = detector.fetch(f"/api/v1/{path}")
         assert answer[0] == status and words in answer[1], (path, answer)
 
 
 def arrivals(run):
     """a node's arrivals from before the first request join the later ones, and a false suspicion is counted"""
-    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d")  # without a later level, no length makes the silence an outage
-    node = detector.beat("g/a", "--every=50ms")
-    until("heartbeats", lambda: detector.get("status")["heartbeats"]["fresh"] > 20)
-    last = until("arrivals", lambda: detector.get("node", node="g/a")["arrivals"])[-1]["at"]
-    node.send_signal(signal.SIGSTOP)
-    until("a suspicion", lambda: detector.get("overview")["states"]["suspected"])
+    detector = HTTPDetector(run, "--level=suspect=timeout=200ms")  # without a later level, no length makes the silence an outage
+    node = detector.publisher()
+
+    def beat_and_fall_silent(sequence):
+        """A detector that is short of CPU keeps only the gaps in which it has suspected the node."""
+        node.send(heartbeat("g/a", sequence))
+        until("a suspicion", lambda: detector.get("nodes", state="suspected", fields="sequence")["nodes"] == [{"sequence": sequence}])
+
+    for sequence in range(3):
+        beat_and_fall_silent(sequence)
+    assert len(detector.get("node", node="g/a")["arrivals"]) == 2
+    beat_and_fall_silent(3)
     answer = detector.get("node", node="g/a")
     times = [arrival["at"] for arrival in answer["arrivals"]]
-    assert times == sorted(times) and len(times) <= sum(part["observed"] for part in answer["histogram"]) <= answer["node"]["sequence"]
-    node.send_signal(signal.SIGCONT)
-    until("a false suspicion", lambda: detector.get("overview")["mistakes"]["count"])
-
-    def has_its_arrival():
-        if any(each["mistake"] and each["at"] > last for each in detector.get("node", node="g/a")["arrivals"]):
-            return True
-        # A detector that is short of CPU doubts its timestamps, and takes such a gap for an outage.
-        node.send_signal(signal.SIGSTOP)
-        until("a further suspicion", lambda: detector.get("overview")["states"]["suspected"])
-        node.send_signal(signal.SIGCONT)
-        until("trust", lambda: detector.get("overview")["states"]["trusted"])
-        return False
-    until("its arrival", has_its_arrival)
+    assert times == sorted(times) and len(times) == sum(part["observed"] for part in answer["histogram"]) == 3, answer
+    assert detector.get("overview")["mistakes"]["count"] == 3
+    if JUDGES_REAL_TIME:  # A silence in which the detector was paused counts as an outage.
+        assert answer["arrivals"][-1]["mistake"], answer
     status, answer = detector.post("what-if", policy="phi=-7")
     assert status == 400 and "-7" in answer["error"]["message"]
     with ThreadPoolExecutor(10) as pool:
@@ -80,12 +76,12 @@ def refusals(run):
     watcher = Listener(detector, token="watcher")
     assert [(event["level"], event["group"]) for event in watcher.through("live")["state"]] == [("suspect", "g")]
     for path in ["events?view=fleet", "events?follow=other/a", "history", "overview", "node?node=other/a", "configuration"]:
-        assert get(detector.address, f"/api/v1/{path}", **detector.headers("watcher"))[0] == 403, path
-    assert "other" not in get(detector.address, "/api/v1/log", **detector.headers("watcher"))[1]
+        assert detector.fetch(f"/api/v1/{path}", **detector.headers("watcher"))[0] == 403, path
+    assert "other" not in detector.fetch("/api/v1/log", **detector.headers("watcher"))[1]
     assert detector.post("tune", "admin", level="suspect", policy="phi=9", nodes="g/*")[0] == 400
     assert detector.post("forget", "admin", group="g", node=None)[0] == 400
     assert detector.post("what-if", do="forget", node="g/a")[0] == 400
-    for path, body in [("tune", {"level": "suspect", "policy": "phi=9"}), ("pause", {"seconds": 9}), ("resume", {}), ("forget", {})]:
+    for path, body in [("tune", {"level": "suspect", "policy": "phi=9"}), ("pause", {"seconds": 3600}), ("resume", {}), ("forget", {})]:
         assert [detector.post(path, token, node="g/a", **body)[0] for token in (None, "wrong", "reader", "admin")] == [401, 401, 403, 200], path
     assert len(watcher.through("message", to="forgotten")["message"]) == 1
     assert sum(event.get("code") == "operator-request" and "admin" in event["by"] for event in detector.get("log")["events"]) == 4
@@ -98,10 +94,9 @@ def refusals(run):
         ("/api/v1/status", {"Sec-Fetch-Site": "cross-site", "Phi-Page": "1"}, 403), ("/api/v1/status", {"Host": "evil.example", "Phi-Page": "1"}, 401),
         ("/", {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document"}, 200), ("/api/v1/events?token=a", {}, 400),
     ]:
-        assert get(detector.address, path, **headers)[0] == status, (path, headers)
+        assert detector.fetch(path, **headers)[0] == status, (path, headers)
     detector.program.line("Refused an HTTP request")
-    lines = [at for at, line in detector.program.lines if "Refused an HTTP request" in line]
-    assert len(lines) <= 1 + (lines[-1] - lines[0]) / 30
+    assert detector.program.log().count("Refused an HTTP request") <= 1 + detector.get("status")["uptime_seconds"] / 30
     (run.folder / "roles/tokens").write_text("")
     assert {kind for kind, _ in watcher} <= {"beacon"}  # and the stream ends
 

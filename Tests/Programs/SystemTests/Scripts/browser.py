@@ -56,10 +56,11 @@ def expect_headline(page, severity, sign, text):
 
 def operator(run):
     """an operator without a mouse, and with a wrong clock, finds a node and changes it"""
-    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=90s,within=200s", tokens={"admin": "*"})
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=10m,within=20m", tokens={"admin": "*"})
     page = open_page(run, detector.address, WRONG_CLOCK, timezone_id="Europe/Berlin", reduced_motion="reduce")
     expect(page.locator("#empty")).to_contain_text(f"curl -fsS 'http://{detector.address}/beat/jobs/backup?every=1d'")
-    nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "abc"]
+    detector.announce_with_gaps("edge/b")
+    nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "ac"]
     expect(page.locator("h1")).to_have_text("All 3 nodes are up")
     nodes[0].send_signal(signal.SIGSTOP)
     expect(page.locator("#rows [data-key='edge/a']")).to_contain_text("late")
@@ -167,7 +168,7 @@ def recovery(run):
 
 def rack(run):
     """a rack fails and returns: headline, title, incident, and bars follow"""
-    detector = HTTPDetector(run, "--level=suspect=timeout=4x", "--level=evict=timeout=10h", PHI_HOLD="off", PHI_INCIDENTS="{after: 3s}")
+    detector = HTTPDetector(run, "--level=suspect=timeout=4h", "--level=evict=timeout=10h", PHI_HOLD="off", PHI_INCIDENTS="{after: 3s}")
     detector.announce([f"{group}/a{number}" for group in ("web", "db") for number in range(3)], labels=b'{"rack":"1"}')
     nodes = [detector.beat(name, "--every=500ms", "--label=rack=2") for name in ("web/b1", "web/b2", "db/b3", "db/b4")]
     page = open_page(run, detector.address)
@@ -176,13 +177,15 @@ def rack(run):
 
     for node in nodes:
         node.send_signal(signal.SIGSTOP)
+    detector.phi("tune", "--node=b?", "suspect=timeout=1s")
     assert expect_headline(page, "outage", "✕", "4 of 10 nodes are down") != calm
     incident = page.locator("#open-incidents > li", has_text="rack=2")
     expect(incident).to_contain_text(re.compile(r"4 of 4 nodes with rack=2 are down.*for \d+ (s|min)"))
     expect(page.locator("#problems tbody tr")).to_have_count(0)
     expect(page.locator("#rows .node .state.down")).to_have_count(4)
     expect(page.locator("#rows .node .bar .suspected")).to_have_count(4)
-    run.output("tune", "evict=timeout=5x", "--control", detector.at["control"])
+    detector.phi("tune", "--node=b?", "evict=timeout=2s")
+    until("the last level", lambda: all(node["levels"]["evict"]["state"] == "suspected" for node in detector.get("nodes", node="b?")["nodes"]))
     incident.locator("summary").click()
     expect(incident.locator(".names a")).to_have_count(4)
     page.select_option("#by", "rack")
@@ -200,6 +203,7 @@ def rack(run):
     expect(page.locator("#rows .node .bar svg")).to_have_attribute("aria-label", re.compile("30 days"))
 
     set_hidden(page, True)
+    detector.phi("tune", "--node=b?", "--unset")
     for node in nodes:
         node.send_signal(signal.SIGCONT)
     assert expect_headline(page, "ok", "✓", "All 10 nodes are up") == calm

@@ -14,7 +14,7 @@ from served import UNUSUAL_NAMES, HTTPDetector
 
 class Terminal:
     def __init__(self, run, detector):
-        self.prefix, self.command = ["tmux", "-u", "-f", "/dev/null", "-S", f"{run.folder}/tmux"], f"{run.phi} top --control {detector.at['control']}"
+        self.prefix, self.command = ["tmux", "-u", "-f", "/dev/null", "-S", f"{run.folder}/tmux"], f"{run.phi} top --timeout 60s --control {detector.at['control']}"
         self.tmux("new-session", "-d", "-x", "80", "-y", "24", "env -u NO_COLOR LC_ALL=C.UTF-8 PS1=ready: sh")
         run.callback(subprocess.run, [*self.prefix, "kill-server"], capture_output=True)
         run.push(lambda failure, *_: failure and print(self.screen()))
@@ -52,11 +52,13 @@ class Terminal:
 
 def keys(run):
     """a death, the keys, and other sizes"""
-    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s", PHI_INCIDENTS="{after: 1s}")
-    nodes, terminal = [detector.beat(f"edge/{name}") for name in "xyz"], Terminal(run, detector)
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=10m,within=20m", "--on-close=off", PHI_INCIDENTS="{after: 1s}")
+    detector.announce_with_gaps("edge/y")
+    nodes, terminal = [detector.beat(f"edge/{name}") for name in "xz"], Terminal(run, detector)
     terminal.start()
     terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*φ THRESH SILENCE +TIMEOUT  REASON[\s\S]*edge/x .* in ")
-    nodes[2].kill()
+    nodes[1].kill()
+    detector.phi("tune", "edge/z", "suspect=timeout=1s")
     terminal.type(sees=r"^>edge/z .* (suspected|down)  timeout exceeded, \d+ heartbeats missing")
     terminal.type(sees=r"^✕ . of 3 nodes .* down[\s\S]*^  for \d.*: edge/z is down")
     assert "\x1b[31m" in terminal.screen("-e")
@@ -87,7 +89,7 @@ def endings(run):
     detector = HTTPDetector(run)
     detector.announce([f"g/{name}" for name in UNUSUAL_NAMES])
     detector.phi("pause", "g/null", "--for=1h")
-    text = run.output("top", "--control", detector.at["control"])
+    text = detector.phi("top")
     assert len({line.split()[0] for line in text.splitlines() if line.startswith("g/")}) == len(UNUSUAL_NAMES) and not {"\x1b", "\u202e"} & set(text), text
     terminal = Terminal(run, detector)
     terminal.start("LC_ALL=C NO_COLOR=1")

@@ -4,18 +4,13 @@ import json
 import sqlite3
 import subprocess
 import sys
-import time
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from harness import until
-from live import Run, get
+from live import Run
 from served import UNUSUAL_NAMES, HTTPDetector
-
-
-def unix(text):
-    return datetime.fromisoformat(text).timestamp()
 
 
 def select(run, query):
@@ -24,24 +19,22 @@ def select(run, query):
 
 
 def history(run, detector, *options):
-    return subprocess.run([run.phi, "history", "--availability", "--control", detector.at["control"], *options], check=False, capture_output=True, text=True)
+    command = [run.phi, "history", "--availability", "--control", detector.at["control"], "--timeout=60s", *options]
+    return subprocess.run(command, check=False, capture_output=True, text=True)
 
 
 def kill(run):
     """the figures outlast a kill, also after their events have left the log"""
     detector = HTTPDetector(run, "--state=state", PHI_INCIDENTS="{after: 0s}", PHI_LIMITS="{events: 100}")
-    node = detector.beat("g/a", "--every=100ms", "--label=rack=2")
-    until("trust", lambda: detector.get("overview")["states"]["trusted"])
-    for is_last in (False, True):
-        node.kill()
+    for life in (1, 2):
+        assert detector.fetch(f"/heartbeat/g/a?every=1h&label=rack=2&life={life}")[0] == 200
+        until("trust", lambda: detector.get("nodes", state="learning")["nodes"] and not detector.get("incidents")["open"])
+        assert detector.fetch("/heartbeat/g/a/fail")[0] == 200
         until("an incident", lambda: detector.get("incidents")["open"])
-        if not is_last:
-            node = detector.beat("g/a", "--every=100ms", "--label=rack=2")
-            until("its end", lambda: not detector.get("incidents")["open"])
     detector.announce([f"many/{number}" for number in range(200)])
     until("the history", lambda: select(run, "SELECT 1 FROM history WHERE node = 'a'"))
     before = detector.get("availability", label="rack=2", outages=9)
-    assert before["count"] == 1 and not before["memory_only"] and before["nodes"][0]["outages"] >= 2
+    assert before["count"] == 1 and not before["memory_only"] and before["nodes"][0]["outages"] == 2
     closed = until("the past incident", lambda: detector.get("incidents", limit=9)["closed"])
     detector.kill()
     detector.start()
@@ -71,7 +64,7 @@ def memory(run):
         ("level=x", "suspect, evict"), ("buckets=201", "0 to 200"), ("outages=-1", "0 to 100"), ("seconds=0", "above 0"),
         ("from=2200-01-01T00:00:00Z", "is not after"), ("from=2020-01-01T00:00:00Z&to=2021-01-01T00:00:00Z&seconds=1", "at most two"),
     ]:
-        status, text = get(detector.address, f"/api/v1/availability?{query}")
+        status, text = detector.fetch(f"/api/v1/availability?{query}")
         assert status == 400 and words in text, (query, text)
 
 
@@ -79,15 +72,20 @@ def silence(run):
     """a detector that is killed long after its last heartbeat and its last event was not away since then"""
     detector = HTTPDetector(run, "--state=state", "--level=suspect=mistakes=1/1d", PHI_INCIDENTS="{after: 1h}")
     detector.announce(["g/a"])
-    heard = time.time()
-    time.sleep(2)
-    for _ in range(2):
-        last = select(run, "SELECT until FROM observed")
-        until("a pass over the nodes", lambda last=last: select(run, "SELECT until FROM observed") != last)
+
+    def saved_trust():
+        """The trusted seconds up to the instant until which the store says that the detector has watched."""
+        for (observed,) in select(run, "SELECT until FROM observed"):
+            end = datetime.fromtimestamp(observed // 10**9, UTC)
+            return detector.get("availability", to=end.isoformat())["total"]["trusted_seconds"]
+        return 0
+
+    until("a pass over the nodes", lambda: saved_trust() > 2)
+    trusted = saved_trust()
     detector.kill()
     detector.start()
-    answer = detector.get("availability")
-    assert 0 < answer["total"]["unknown_seconds"] < unix(answer["to"]) - heard - 1, answer
+    total = detector.get("availability")["total"]
+    assert total["unknown_seconds"] > 0 and total["trusted_seconds"] >= trusted, (trusted, total)
 
 
 Run(__doc__).main(kill, memory, silence)

@@ -36,7 +36,7 @@ class Site(HTTPDetector):
             return response.status, response.read().decode()
 
     def changes(self, node):
-        status, text = get(self.address, "/api/v1/log", **self.headers("reader"))
+        status, text = self.fetch("/api/v1/log", **self.headers("reader"))
         assert status == 200, text
         return [event for event in json.loads(text)["events"] if event.get("node") == node and event.get("level") == "suspect"]
 
@@ -140,7 +140,7 @@ def rights(run):
     assert status == 404 and json.loads(text)["ok"] is False
     assert site.send("/beat/jobs/a", "DELETE")[0] == 405
     site.program.line("Refused")
-    said = str(site.program.lines) + site.send("/api/v1/log", **site.headers("reader"))[1] + site.send("/metrics", **site.headers("reader"))[1]
+    said = str(site.program.lines) + site.fetch("/api/v1/log", **site.headers("reader"))[1] + site.send("/metrics", **site.headers("reader"))[1]
     assert not any(secret in said + (run.folder / "roles/pings").read_text() for secret in (KEY, UUID, TOKEN))
 
     (run.folder / "phi.yaml").write_text("limits: {nodes: 1}")
