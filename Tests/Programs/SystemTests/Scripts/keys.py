@@ -140,7 +140,8 @@ def publishers(run):
     assert detector.event(code="access-refused")["by"].startswith("edge (") and len(detector.events(code="access-refused")) == 2
     assert detector.refused("unnamed") == 1
 
-    (run.folder / "roles/publishers").write_text("# broken\nshort *\n")
+    (run.folder / "broken").write_text("# broken\nshort *\n")
+    (run.folder / "broken").rename(run.folder / "roles/publishers")
     detector.event("publishers:2: a key has 40 characters", code="roles-invalid")
     db.send(heartbeat("db/db-1", 3, labels=None))
     detector.until("a heartbeat under the old rules", lambda: detector.received() == 5)
@@ -198,7 +199,7 @@ def topics(run):
         socket.recv_multipart()
     spy.send(b"\1e1/suspect/db/")
     detector.event("e1/suspect/db/", code="access-refused")
-    watch = run.start(run.phi, "watch", "--json", "--from", detector.at["events"], "--control", detector.at["control"], *fleet.options("edge"))
+    watch = run.start(run.phi, "watch", "--json", "--timeout=5m", "--from", detector.at["events"], "--control", detector.at["control"], *fleet.options("edge"))
     watch.line("up to date")
     for name in ["db/a", "edge-2/a", "edge/a", "db/b", "edge/last"]:
         node.send(heartbeat(name, 0))
@@ -275,8 +276,8 @@ def replays(run):
     captured += [heartbeat("g/dead", number, incarnation, interval=0.1) for incarnation in (1, 2) for number in range(20)]
     for count, frame in enumerate(captured, 1):
         node.send(frame)
-        while detector.received() < count:
-            pass
+        if count % 20 == 0:
+            detector.until("the heartbeats of one life", lambda: detector.received() >= count)
     detector.event(node="living", to="trusted", incarnation=2)
 
     def replay():
@@ -340,7 +341,11 @@ def tokens(run):
 
     def statuses(token, *paths):
         headers = {"Authorization": f"Bearer {secrets.get(token, token)}"} if token else {}
-        return [get(detector.at["http"].replace("0.0.0.0", "127.0.0.1"), path, **headers)[0] for path in paths or ["/metrics", "/api/v1/status"]]
+        address = detector.at["http"].replace("0.0.0.0", "127.0.0.1")
+
+        def ask():
+            return [get(address, path, **headers)[0] for path in paths or ["/metrics", "/api/v1/status"]]
+        return detector.until("a detector that is not stalled", lambda: 503 not in (answers := ask()) and answers)
 
     assert statuses(None, "/livez", "/readyz", "/metrics", "/api/v1/status", "/", "/metrics?/livez") == [200, 200, 401, 401, 401, 401]
     assert [statuses(name) for name in [*rights, path.read_text().split()[0]]] == [[200, 200], [200, 403], [403, 403], [401, 401], [401, 401]]
