@@ -39,7 +39,8 @@ def routes(run):
     run.start("/usr/bin/prometheus-alertmanager", "--config.file=am.yaml", "--storage.path=am", "--cluster.listen-address=",
               f"--web.listen-address={address}")
     until("Alertmanager", lambda: answers(address, "/-/ready"))
-    site = Site(run, "incidents: {after: 1s}", "hold: off", f"notify: [{{alertmanager: 'http://{address}', every: 200ms}}]")
+    settings = "hold: off", f"notify: [{{alertmanager: 'http://{address}', every: 200ms}}]"
+    site = Site(run, AT_ONCE, *settings)
     rack, labels = ["db/1", "db/2", "web/1", "web/2", "web/3"], b'{"rack":"2"}'
     site.up(*(f"{group}/{number}" for group in teams for number in range(4, 10)), labels=b'{"rack":"1"}')
     site.up(*rack, labels=labels)
@@ -57,7 +58,10 @@ def routes(run):
     site.end(rack[0], labels=labels)
     until("the page of the node", lambda: firing("db") == {"db/1"})
     assert not alerts("web")
+    site.reload("incidents: {after: 1h}", *settings)  # so that no node of the rack alerts before the others have failed
     site.end(*rack[1:], labels=labels)
+    site.await_suspicion(*rack)
+    site.reload(AT_ONCE, *settings)
     until("the pages of the rack", lambda: all("rack=2" in firing(team) for team in teams))
     count = received()
     until("many repeats", lambda: received() >= count + 30)
@@ -120,15 +124,19 @@ def dropped(run):
     def dropped_nodes():
         return [node["node"] for node in json.loads(site.phi("status", "--json"))["dropped"]]
 
+    def await_dropped(*names):
+        until(f"the dropped nodes {names}", lambda: len(site.get("incidents").get("dropped", [])) == len(names))
+        assert dropped_nodes() == list(names)
+
     def suspected_seconds():
         return sum(node["suspected_seconds"] for node in site.get("availability")["nodes"])
 
-    until("the end of its retention", lambda: dropped_nodes() == ["a"])
+    await_dropped("a")
     before = suspected_seconds()
     until("more suspected time", lambda: suspected_seconds() > before + 1)
     site.kill()
     site.start()
-    until("the restored node", lambda: dropped_nodes() == ["a"])
+    await_dropped("a")
     assert "db/a" in site.phi("status") and status() == 1
     site.phi("pause", "db/a", "--for=1h")
     assert receiver.wait("changed", "db/a")["silenced"] and status() == 0
@@ -142,7 +150,7 @@ def dropped(run):
     site.phi("forget", "db/a")
     assert receiver.wait("closed", "db/a")["end_reason"] == "forgotten"
     assert late.wait("closed", "db/a")["end_reason"] == "forgotten"
-    until("no dropped node", lambda: not dropped_nodes())
+    await_dropped()
 
 
 def keeps_dropped_nodes(run, sites, source):
@@ -158,8 +166,8 @@ def keeps_dropped_nodes(run, sites, source):
         receiver.wait("opened", name)
     for site in sites:
         site.evict("db/a", "db/b")
+        until("dropped nodes", lambda site=site: len(site.get("incidents").get("dropped", [])) == 2)
     until("the end of their retention", lambda: sum('"to":"forgotten"' in line for _, line in watch.lines) >= 4, watch)
-    until("dropped nodes", lambda: len(sites[0].get("incidents").get("dropped", [])) == 2)
     sites[0].phi("forget", "db/a")
     assert receiver.wait("closed", "db/a")["end_reason"] == "forgotten"
     assert receiver.steps("db/b") == ["opened"]

@@ -217,6 +217,7 @@ def outage(run, begin, end):
     site.phi("tune", "--node=db/a", "sure=timeout=9h")
     site.phi("forget", "db/gone")
     site.end("db/b")
+    site.await_suspicion("db/b")
     end()
     assert receiver.wait("closed", "")["id"] == blind["id"]
     assert get(site.address, "/beat/jobs/after?every=1d") == (200, "OK\n")

@@ -92,7 +92,7 @@ def prometheus(run):
     """a rack, a server, and a job are three alerts of the recommended rules, until they are back"""
     rules, address = ROOT / "tools/prometheus", f"127.0.0.1:{free_port()}"
     call("promtool", "test", "rules", rules / "incidents.test.yml")
-    site = Site(run, "incidents: {after: 1s}", "hold: off")
+    site = Site(run, "incidents: {after: 1h}", "hold: off")  # until it has all failures
     (run.folder / "prometheus.yml").write_text(json.dumps({
         "global": {"scrape_interval": "1s", "evaluation_interval": "200ms"}, "rule_files": [str(rules / "incidents.yml")],
         "scrape_configs": [{"job_name": "phi", "static_configs": [{"targets": [site.address]}]}]}))
@@ -112,6 +112,8 @@ def prometheus(run):
     site.end(*rack, labels=labels)
     site.end("shop/server")
     urllib.request.urlopen(f"http://{site.address}/beat/jobs/backup/fail", b'disk "full"').close()
+    site.await_suspicion(*rack, "shop/server", "jobs/backup")
+    site.reload(AT_ONCE, "hold: off")
     expected = ["10 of 10 nodes with rack=2 are down", 'jobs/backup is down: disk "full"', "shop/server is down: its failure was reported"]
     until("three alerts", lambda: summaries() == expected, server)
     site.up(*rack, labels=labels)

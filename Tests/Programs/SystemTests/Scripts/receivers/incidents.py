@@ -18,7 +18,7 @@ def life(run):
     site.up("db/a", "db/b")
     site.end("db/a")
     [incident] = site.open(1)
-    until("a failing receiver", lambda: "failure" in site.get("status")["receivers"][0])
+    site.await_failing("webhook")
     status = site.phi("status")
     assert "db/a is down" in status.splitlines()[1] and "receiver webhook fails" in status and "503" in status, status
     assert [each["id"] for each in json.loads(site.phi("status", "--json"))["incidents"]] == [incident["id"]]
@@ -90,7 +90,7 @@ def lost_store(run):
     assert receiver.wait("opened", "")["kind"] == "blind"
     site.end("db/a")
     receiver.wait("opened", "db/a")
-    assert [get(site.address, "/api/v1/incidents", **site.headers(name))[0] for name in ("reader", "watcher")] == [200, 403]
+    assert [site.fetch("/api/v1/incidents", **site.headers(name))[0] for name in ("reader", "watcher")] == [200, 403]
 
 
 Run(__doc__).main(life, down_already, reloads, lost_store)

@@ -63,12 +63,14 @@ def manual(run):
             if line.startswith("phi beat --label"):
                 programs[name] = web.start(line)
                 until("the node", lambda: "1 trusted" in monitor.call("phi status --node web/web-1", None))
+            elif line.startswith("phi status"):
+                machines[name].call(f"{line} --timeout 60s")
             elif "\nphi join " in (output := machines[name].call(line)):
                 tokens.append(token_in(output))
     web.call("phi beat --once --group jobs --node logs --every 1d -- true")
     assert "jobs/logs" in monitor.call("phi status --all --timeout 60s") and "after=5s" in monitor.call("phi tune")
     until("the refusal of the operator", lambda: "does not admit" in laptop.call("phi status", None))
-    assert "requires a key" in laptop.call("PHI_INVITATION=none phi status --control 192.0.2.1 --insecure", 2)
+    assert "requires a key" in laptop.call("PHI_INVITATION=none phi status --control 192.0.2.1 --insecure --timeout 60s", 2)
     assert "refused" in laptop.call("bash -c 'echo > /dev/tcp/192.0.2.1/7780'", 1)
 
     programs["web-1"].kill()
@@ -89,7 +91,7 @@ def listening(run, *options, kind=Detector):
 
 
 def problems(detector):
-    return {problem["kind"]: problem["text"] for problem in json.loads(detector.phi("status", "--json"))["service"]["problems"]}
+    return {problem["kind"]: problem["text"] for problem in detector.get("status")["problems"]}
 
 
 def rights(run):
@@ -106,6 +108,7 @@ def rights(run):
     python = f"{sys.executable} -u -c 'import phi_detector as phi\n%s'"
     watchers = [reader.start("phi watch"), node.start(local), reader.start(python % "for event in phi.events(): print(event)")]
     node.start("phi beat --every 1h")
+    until("the node", lambda: detector.get("nodes", group="web")["nodes"])
     node.call(python % 'with phi.job("jobs", "a-python"): pass')
     for watcher in watchers:
         watcher.line("a-python")
@@ -116,7 +119,7 @@ def rights(run):
     (run.folder / "stolen.key").write_text(secret)
     host, port = address.split(":")
     keys = "--key stolen.key --server-key fleet/keys/detector.pub"
-    assert "does not admit" in node.call(f"phi tune suspect=after=9s --timeout 5s --control {host}:{int(port) + 2} {keys}", 2)
+    assert "does not admit" in node.call(f"phi tune suspect=after=9s --timeout 60s --control {host}:{int(port) + 2} {keys}", 2)
     node.start(f"phi watch --from {host}:{int(port) + 1} {keys}").line("does not admit")
     assert not problems(detector)
     assert "refuses db/b" in node.call("phi beat --once --group db --node b -- touch ran", 2) and (run.folder / "ran").exists()
@@ -158,13 +161,14 @@ def lasting(run):
     """faults stay listed while they last"""
     configuration = run.folder / "phi.yaml"
     configuration.write_text("levels: {suspect: timeout=1h}")
-    detector, _ = listening(run, "--config=phi.yaml")
+    detector, _ = listening(run, "--config=phi.yaml", kind=HTTPDetector)
     configuration.write_text("level: 1")
     detector.program.send_signal(signal.SIGHUP)
     run.output("invite", "web", "--expires=2d", "--state=fleet")
     clones = [run.start(run.phi, "beat", "--group=web", "--node=a", "--every=100ms", "--to", detector.at["heartbeats"]) for _ in range(3)]
     until("three problems", lambda: set(problems(detector)) >= {"reload", "expiring-key", "shared-name"})
-    detector.phi("status", statuses=[1])
+    listed = json.loads(detector.phi("status", "--json", statuses=[1]))["service"]["problems"]
+    assert {problem["kind"] for problem in listed} >= {"reload", "expiring-key"}, listed
     configuration.write_text("levels: {suspect: timeout=1h}")
     detector.program.send_signal(signal.SIGHUP)
     run.output("invite", "--revoke=web", "--state=fleet")

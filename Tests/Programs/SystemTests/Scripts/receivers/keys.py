@@ -2,6 +2,7 @@
 import json
 import re
 import shutil
+import signal
 import sys
 import urllib.error
 import urllib.request
@@ -180,7 +181,7 @@ def roles(run):
 
 def alerts(run):
     """expiries and refusals reach a receiver, and harmless mistakes do not"""
-    site = Site(run, "--level=suspect=timeout=10s")
+    site = Site(run, "--level=suspect=timeout=1h")
     node = Machine(run, "node")
     site.invite("--subscriber --expires 2d")
     node.call(f"phi join {token_in(site.invite('jobs'))}; phi beat --once --node job/typo", 2)
@@ -189,14 +190,17 @@ def alerts(run):
     assert not site.problems() and not (run.folder / "alerts").read_text()
 
     node.call(f"phi join {token_in(site.invite('web --expires 2d'))}")
-    node.start("phi beat --node web/a")
+    agent = node.start("phi beat --node web/a")
     site.await_alert("expires at .* group web")
     ping = re.search(r"/ping/[\w-]+", site.monitor.call("phi keygen --ping cron/b >> fleet/keys/roles/pings"))[0]
     until("the secret", lambda: site.fetch(ping, **{"X-Forwarded-For": "192.0.2.9"}) == 200)
     assert site.fetch("/api/v1/status", **{"X-Forwarded-For": "192.0.2.9"}) == 403
     site.monitor.call("rm fleet/keys/roles/pings")
     until("the refusal of the ping", lambda: site.fetch(ping) == 404 and "cron/b is refused" in str(site.problems()))
+    agent.send_signal(signal.SIGSTOP)  # A node that keeps trying for 15 s before it is suspected gets another alert.
     site.invite("--revoke web")
+    site.detector.program.line("removed invited web ")
+    site.phi("tune web/a timeout=100ms", 0)
     site.await_alert("web/a is down: it is refused, because its key .* was revoked")
     site.phi("forget web/a cron/b", 0)
     site.await_alert("no longer in use")

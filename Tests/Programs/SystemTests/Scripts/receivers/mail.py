@@ -112,7 +112,9 @@ def refusals(run):
     site.end("db/a")
     reasons = {"spam": "554 5.7.1 looks like spam", "recipient": "550 5.1.1 no such user", "login": "535", "certificate": "TLS failed",
                "plain": "does not offer STARTTLS"}
-    status = until("all failures", lambda: (text := site.phi("status")).count("receiver ") == len(reasons) and text)
+    site.await_failing(*reasons)
+    status = site.phi("status")
+    assert status.count("receiver ") == len(reasons), status
     for name, reason in reasons.items():
         assert any(f"receiver {name} fails" in line and reason in line for line in status.splitlines()), status
     assert servers["recipient"].wait(1).recipients == ["ops@example.org"]
@@ -128,7 +130,8 @@ def put_off(run):
     site = Site(run, *configuration(server.item))
     site.up("db/a")
     site.end("db/a")
-    until("the report", lambda: "refused full@example.org: 452 mailbox full" in site.phi("status"))
+    site.await_failing("email")
+    assert "refused full@example.org: 452 mailbox full" in site.phi("status")
     site.up("db/a")
     assert server.wait(3)["References"] == server.mails[0]["Message-ID"] == server.mails[1]["Message-ID"]
     assert [mail.recipients for mail in server.mails] == [["db@example.org"], ["ops@example.org"], ["ops@example.org", "db@example.org"]]
@@ -155,7 +158,8 @@ def companies(run):
     site.up("db/a")
     site.end("db/a")
     server.wait(1)
-    until("the advice", lambda: "smtps://" in site.phi("status"))
+    until("the advice", lambda: "smtps://" in str(site.get("status")["receivers"]))
+    assert "smtps://" in site.phi("status")
 
 
 class ChallengingServer(MailServer):
@@ -175,9 +179,11 @@ def connections(run):
     site = Site(run, *configuration(server.item | {"name": "challenging", "to": "ops@example.org"}, closed, mistaken))
     site.up("db/a")
     site.end("db/a")
-    status = until("both failures", lambda: "closed fails" in (text := site.phi("status")) and "mistaken fails" in text and text)
+    site.await_failing("closed", "mistaken")
+    status = site.phi("status")
+    assert "closed fails" in status and "mistaken fails" in status, status
     assert "connect to server" in status and "does not expect TLS" in status, status
-    until("the mail", lambda: server.mails or "challenging fails" in site.phi("status"))
+    until("the mail", lambda: server.mails or "failure" in site.get("status")["receivers"][0])
     assert len(server.mails) == 1, site.phi("status")
 
 

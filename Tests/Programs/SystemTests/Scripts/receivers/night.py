@@ -42,8 +42,9 @@ class Site:
 
 def members(run):
     """a replaced pod is forgotten, and a server is missed after its goodbye"""
-    site = Site(run, levels={"suspect": "timeout=8s"}, groups={"api": {"members": "replaceable"}, "db": {"members": "permanent", "join_within": "1s"}})
+    site = Site(run, levels={"suspect": "timeout=1h"}, groups={"api": {"members": "replaceable"}, "db": {"members": "permanent", "join_within": "1s"}})
     site.start("api", "old").kill()
+    site.detector.phi("tune", "api/old", "timeout=1s")
     site.start("db", "server").stop()
     site.await_alert("api/old is down")
     site.await_alert("db/server is down: it said goodbye")
@@ -85,11 +86,9 @@ def grace(run):
 def unknown(run):
     """a run that ends while the detector is down is no success"""
     site = Site(run)
-    # The first run teaches Phi how long a run takes.
-    for step, seconds in (("start", 4), ("0", 0), ("start", 0)):
-        site.ping(f"jobs/a/{step}?every=1d&max_duration=20s")
-        time.sleep(seconds)
+    site.ping("jobs/a/start?every=1d&max_duration=1m")
     site.detector.program.stop()
+    time.sleep(61)  # Only a downtime of more than a minute excuses a run whose usual duration is unknown.
     site.detector.start()
     site.await_alert("is unknown, because the detector was down or out of reach: jobs/a")
     assert "is unknown" in site.machine.call("phi explain jobs/a --timeout 60s", None)

@@ -21,7 +21,9 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
+import zmq
 from harness import Detector, Service, Workspace, free_port, until
+from secured import ask
 
 ALERTMANAGER = "/usr/bin/prometheus-alertmanager"
 NTFY = Path(sys.prefix) / "ntfy/bin/ntfy"
@@ -50,7 +52,10 @@ class ConfiguredDetector(Detector):
         return self.phi(*words, statuses=[0, 1] if words[0] == "status" else [0])
 
     def has(self, name, state):
-        return any(node["node"] == name and node["state"] == state for node in json.loads(self.ask("status", "--json"))["nodes"])
+        with zmq.Context.instance().socket(zmq.DEALER) as control:
+            control.linger, control.rcvtimeo = 0, 60_000
+            control.connect(self.at["control"])
+            return any(node["node"] == name and node["state"] == state for node in ask(control, "nodes")["ok"]["nodes"])
 
 
 class Node(Service):
@@ -243,11 +248,14 @@ def reader():
     node = Node("db-1", [detector]).dies()
     watch = watcher(server, *detector.reader)
     opened = server.incident("opened", "db/db-1")
+    # A reader sends one message at a time, so a later message shows that it has the answer to the first.
+    RUN.output("beat", "--once", "--node", "jobs/later", "--to", detector.beats, "--", "false")
+    server.incident("opened", "jobs/later")
     assert watch.program.stop() == 0
     node.returns()
     watch.start()
     assert server.incident("closed", "db/db-1")["id"] == opened["id"]
-    assert [body["type"] for body in server.bodies("/hook") if body["data"]["kind"] == "node"] == ["incident.opened", "incident.closed"]
+    assert [body["type"] for body in server.bodies("/hook") if body["data"]["subject"] == "db/db-1"] == ["incident.opened", "incident.closed"]
     lose_and_regain(server, detector)
 
 

@@ -83,6 +83,16 @@ class Site(HTTPDetector):
         for name in names:
             self.nodes.send(heartbeat(name, sequence, self.lives[name], flags=flags, labels=labels))
 
+    def await_suspicion(self, *names):
+        def suspected():
+            return {f"{node['group']}/{node['node']}" for node in self.get("nodes", state="suspected")["nodes"]}
+        until(f"the suspicion of {names}", lambda: suspected() >= set(names), self.program)
+
+    def await_failing(self, *receivers):
+        def failing():
+            return {each["name"] for each in self.get("status")["receivers"] if "failure" in each}
+        until(f"the failure of {receivers}", lambda: failing() >= set(receivers), self.program)
+
     def evict(self, *names):
         """Makes the last level suspect the nodes, so that their retention begins."""
         for name in names:
