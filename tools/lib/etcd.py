@@ -4,7 +4,7 @@ import contextlib
 import json
 import urllib.request
 
-from harness import free_port, until
+from harness import MAX_WAIT, free_port, until
 from live import get, require
 
 
@@ -41,10 +41,13 @@ class Etcd:
 
     def call(self, path, **body):
         """The answer of the first member that gives one."""
+        # A request that is repeated may be applied twice, so it is given up only if another member can answer.
+        seconds = 5 if len(self.urls) > 1 else MAX_WAIT
+
         def answer():
             for url in self.urls:
                 with contextlib.suppress(OSError):
-                    return json.load(urllib.request.urlopen(f"{url}/v3/{path}", json.dumps(body).encode(), timeout=5))
+                    return json.load(urllib.request.urlopen(f"{url}/v3/{path}", json.dumps(body).encode(), timeout=seconds))
         return until(f"etcd to answer {path}", answer)
 
     def leader(self):
@@ -58,8 +61,9 @@ class Etcd:
         """How many all members have received, as they count them."""
         return sum(self.metric(number, "grpc_server_started_total") for number in range(len(self.ports)))
 
-    def values(self, prefix):
-        pairs = self.call("kv/range", **below(prefix)).get("kvs", [])
+    def values(self, prefix, revision=0):
+        """The revision 0 is the present one."""
+        pairs = self.call("kv/range", **below(prefix), revision=revision).get("kvs", [])
         return {base64.b64decode(pair["key"]).decode().removeprefix(prefix): json.loads(base64.b64decode(pair["value"])) for pair in pairs}
 
     def count(self, prefix):

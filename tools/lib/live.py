@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 
 import zmq
-from harness import Workspace, socket_files, until
+from harness import JUDGES_REAL_TIME, Workspace, socket_files, until
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -36,6 +36,7 @@ class Run(Workspace):
             options.seed = random.randrange(10**9) if is_full_soak else 1
         super().__init__(options.phi, Path.cwd())
         self.short, self.seed, self.parts = options.short, options.seed, list(filter(None, options.parts))
+        self.judges_real_time = JUDGES_REAL_TIME or not self.short
         self.random, self.failed = random.Random(self.seed), False
         sys.stdout.reconfigure(line_buffering=True)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))

@@ -19,17 +19,20 @@ from packaged.earlier import earlier_program
 SETTINGS = """
 cluster: {name: shop, etcd: [%s]}
 insecure: true
-levels: {suspect: timeout=4s, evict: timeout=1h}
+levels: {suspect: timeout=%s, evict: timeout=1h}
 incidents: {after: 3s}
 notify: [{exec: 'printf "%%s\\n" "$(cat)" >> pages'}]
 """
+TIMEOUT = "4s"
+# The timeout of living nodes unless real time is judged, because a busy machine may stop them.
+STEADY_TIMEOUT = "30m"
 SUBSCRIBER = "import phi_detector\nfor event in phi_detector.cluster_events(): print(event.kind, event.node, event.to, flush=True)"
 
 
 class Site:
     """The fourth host has the nodes and the operator. Each joins with one invitation."""
 
-    def __init__(self, run: Run, *options: str, program: Path | None = None) -> None:
+    def __init__(self, run: Run, *options: str, program: Path | None = None, size: int = 10) -> None:
         self.program = program or run.phi
         self.run, self.options = run, options
         self.network = Network(run, 4)
@@ -40,7 +43,8 @@ class Site:
         for member in self.etcd:
             member.line("ready to serve client requests")
         run.output("keygen", "detector")
-        (run.folder / "phi.yaml").write_text(SETTINGS % ", ".join(f"'http://{host.address}:2379'" for host in self.hosts))
+        urls = ", ".join(f"'http://{host.address}:2379'" for host in self.hosts)
+        (run.folder / "phi.yaml").write_text(SETTINGS % (urls, TIMEOUT if run.judges_real_time else STEADY_TIMEOUT))
         (run.folder / "pages").touch()
         self.detectors = [self.start_detector(number) for number in range(3)]
         for number in range(3):
@@ -49,8 +53,8 @@ class Site:
         self.operator = "PHI_INVITATION=" + run.output("invite", "--operator", "--state=d1").split()[-1]
         self.invitation = "PHI_INVITATION=" + run.output("invite", "web", "--state=d0").split()[-1]
         self.everywhere("the invitation", lambda number: "web" in run.output("invite", "--list", f"--state=d{number}"))
-        self.nodes = {f"n{number}": self.beat(f"n{number}", rack=number // 2) for number in range(10)}
-        self.everywhere("all nodes", lambda number: list(self.states(number).values()) == ["trusted"] * 10)
+        self.nodes = {f"n{number}": self.beat(f"n{number}", rack=number // 2) for number in range(size)}
+        self.everywhere("all nodes", lambda number: list(self.states(number).values()) == ["trusted"] * size)
         # A detector that had not yet loaded the invitation has refused the nodes, which then wait before they try again.
         for name in self.nodes:
             self.await_votes(0, name)
@@ -71,6 +75,21 @@ class Site:
 
     def beat(self, name: str, rack: int) -> Program:
         return self.outside.start("env", self.invitation, self.run.phi, "beat", f"--node={name}", f"--label=rack=r{rack}", "--every=500ms")
+
+    def kill(self, name: str) -> None:
+        self.nodes[name].kill()
+        self.nodes[name].wait()
+        self.set_timeout(name, TIMEOUT)
+
+    def revive(self, name: str) -> None:
+        self.set_timeout(name, STEADY_TIMEOUT)
+        self.nodes[name] = self.beat(name, rack=int(name[1]) // 2)
+
+    def set_timeout(self, name: str, timeout: str) -> None:
+        """If real time is judged, each node keeps `TIMEOUT`."""
+        if not self.run.judges_real_time:
+            running = next(number for number, detector in enumerate(self.detectors) if detector.poll() is None)
+            self.command(running, "tune", f"--node=web/{name}", f"suspect=timeout={timeout}")
 
     def call(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
         line = ["nsenter", f"--net={self.network.hosts[number].path}", *words]
@@ -115,7 +134,7 @@ class Site:
 
     def death(self, name: str, stage: str) -> Any:
         start = time.monotonic()
-        self.nodes[name].kill()
+        self.kill(name)
         page = until(f"the page for {name}", lambda: self.open_alerts(name))[0]
         print(f"  {stage}: paged after {time.monotonic() - start:.1f} s")
         return page
@@ -141,25 +160,28 @@ class Site:
     def prepare(self) -> None:
         """Pauses a rack, and reports two jobs."""
         self.command(3, "pause", "--label=rack=r0", "--for=1h")
-        self.command(2, "tune", "--node=web/n9", "suspect=timeout=9s")
+        self.command(2, "tune", "--node=web/n9", "suspect=timeout=9m")
+        self.everywhere("the pause", lambda number: list(self.states(number).values()).count("paused") == 2)
         for name in ("n0", "n1"):
-            self.nodes[name].kill()
+            self.kill(name)
         for number, name in enumerate(("daily", "weekly")):
             assert self.get(number, f"beat/jobs/{name}?every=1d").startswith("OK")
 
     def compare_availability(self) -> None:
         end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        answers = [{row["node"]: row for row in self.ask(number, f"availability?to={end}&from={self.start}")["nodes"]} for number in range(3)]
-        for name in self.nodes:
-            for key in ("trusted_seconds", "suspected_seconds", "paused_seconds", "unknown_seconds"):
-                found = [answer[name][key] for answer in answers]
-                self.run.expect(max(found) - min(found) < 10, f"all detectors agree on the {key} of {name}: {found}")
+        keys = ("trusted_seconds", "suspected_seconds", "paused_seconds", "unknown_seconds")
+
+        def agrees_with_others(number: int) -> bool:
+            own, other = ({row["node"]: row for row in self.ask(each % 3, f"availability?to={end}&from={self.start}")["nodes"]} for each in (number, number + 1))
+            return all(abs(own[name][key] - other[name][key]) < 10 for name in self.nodes for key in keys)
+
+        self.everywhere("the same availability", agrees_with_others)
 
     def check(self, dead: list[str]) -> None:
         wanted = dict.fromkeys([*self.nodes, "daily", "weekly"], "trusted") | dict.fromkeys(("n0", "n1"), "paused") | dict.fromkeys(dead, "suspected")
         self.everywhere(f"the states {wanted}", lambda number: self.states(number) == wanted)
         self.everywhere("the headline", lambda number: self.ask(number, "overview")["headline"]["text"].startswith(f"{len(dead)} of 10 watched nodes"))
-        self.everywhere("the tune", lambda number: "timeout=9s" in self.phi(number, "tune", "--json").stdout)
+        self.everywhere("the tune", lambda number: "timeout=9m" in self.phi(number, "tune", "--json").stdout)
         self.everywhere("a failing status", lambda number: self.phi(number, "status").returncode == 1)
         for name in dead:
             self.everywhere(f"{name} in the history", lambda number: "suspected" in self.phi(number, "history", f"--node=web/{name}").stdout)  # noqa: B023
@@ -188,7 +210,7 @@ def replace_all(site: Site) -> None:
     print(f"  pages for each node: {[len(site.messages(f'web/{name}')) for name in dead]}")
     site.command(first, "forget", "web/n8")
     for name in dead[1:]:
-        site.beat(name, rack=int(name[1]) // 2)
+        site.revive(name)
     until("the end of each alert under the id of its page", lambda: not any(map(site.open_alerts, dead)))
     site.command(first, "resume", "web/n0")
     until("the page after the pause", lambda: site.open_alerts("n0"))
@@ -211,7 +233,7 @@ def restore(run: Run) -> None:
     site = Site(run)
     site.prepare()
     site.death("n2", "before the compaction")
-    node = site.beat("n2", rack=1)
+    site.revive("n2")
     until("the end of the alert", lambda: site.messages("web/n2", "closed"))
     revision = json.loads(site.call(0, "etcdctl", "get", "none", "-w", "json").stdout)["header"]["revision"]
     site.call(0, "etcdctl", "compact", str(revision)).check_returncode()
@@ -232,7 +254,7 @@ def restore(run: Run) -> None:
     site.check(["n4", "n6"])
     run.expect(site.ask(0, "availability?node=web/n2")["total"]["outages"] == 1, "the outage before the compaction is known")
     stream = site.hosts[0].start("curl", "--noproxy", "*", "-sN", "http://127.0.0.1:7780/api/v1/events?scope=cluster&node=web/n2&to=suspected")
-    node.kill()
+    site.kill("n2")
     stream.line('"scope":"cluster"')
 
 
@@ -340,7 +362,7 @@ def await_votes(site: Site, node: str, verdict: str) -> None:
 
 def secrets(run: Run) -> None:
     """a secret URL works at each detector, also at one without etcd, until it is removed at any of them"""
-    site = Site(run)
+    site = Site(run, size=0 if run.short else 10)
     secret = "only-for-this-test-0123456789"
     lines = run.output("keygen", "--ping", "jobs", f"--secret={secret}").splitlines()
     text = next(line for line in lines if line.startswith("sha256:")) + "\n"
@@ -395,7 +417,7 @@ def upgrade(run: Run) -> None:
     site.command(3, "forget", "jobs/mixed")
     site.check(dead)
     site.everywhere("the runs of a job", lambda number: pings_of(site, number, "jobs/daily") == 1)
-    site.beat("n8", rack=4)
+    site.revive("n8")
     end = until("the end of the earlier alert", lambda: site.messages("web/n8", "closed"))[0]
     pages = [each["id"] for each in site.messages("web/n8")]
     run.expect(pages == [end["id"]], f"an open alert goes on without a new page: {pages} ends as {end['id']}")

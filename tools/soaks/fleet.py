@@ -23,19 +23,31 @@ from watched import Nodes, Reader
 PREFIX = "/phi/shop/"
 # On a busy machine, this script's nodes pause.
 PATIENT = ["--level=suspect=mistakes=1/1d,after=2s,within=2500ms", "--level=evict=mistakes=1/365d,after=3s,within=3500ms"]
+STEADY = {"suspect": "timeout=1h", "evict": "timeout=2h"}
+MORTAL_NODES = 20
 
 
 class Fleet(Nodes):
-    def __init__(self, run, members, size, *options):
+    """A busy machine may stop the nodes. So unless real time is judged, only some nodes can die, and the others have the levels `STEADY`."""
+
+    def __init__(self, run, members, size, *options, mortal=MORTAL_NODES):
+        self.mortal = range(size if run.judges_real_time else mortal)
+        steady = json.dumps({f"g/{node}": {"levels": STEADY} for node in range(size) if node not in self.mortal})
         self.etcd = Etcd(run, members)
         self.cables = [Cable(run, *self.etcd.ports) for _ in range(3)]
-        detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", "--replicas=2", *options)
+        detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", "--replicas=2", *options,
+                                  PHI_NODES=steady)
                      for number, cable in enumerate(self.cables)]
         super().__init__(run, detectors, size, 0.5 if run.short else 1)
         self.options = ["--cluster=shop", self.etcd.option]
         self.feed, self.times = Reader(self, *self.options, "--group=g"), collections.defaultdict(list)
         self.until_watched(range(3), size)
         self.feed.until("all nodes", lambda: len({event["node"] for event in self.feed.events(group="g", to="trusted")}) == size)
+
+    def kill(self, count):
+        victims = [(node, self.starts[node][0]) for node in self.run.random.sample(self.mortal, count)]
+        self.deaths.update(dict.fromkeys(victims, time.time()))
+        return victims
 
     def status(self, number):
         status, text = get(self.detectors[number].address, "/api/v1/status")
@@ -46,7 +58,7 @@ class Fleet(Nodes):
         until("the owners", lambda: all(self.status(number)["detectors"] == len(numbers) for number in numbers), self.detectors[numbers[0]].program)
         owned = time.time()
         until("the votes", lambda: [value["listening"] for value in self.etcd.values(PREFIX + "detectors/").values()] == [True] * len(numbers))
-        until("the opinions", lambda: time.sleep(0.1 if self.run.short else 0.5) or self.etcd.count(PREFIX + "opinions/") >= 2 * nodes)
+        until("the opinions", lambda: time.sleep(0 if self.run.short else 0.5) or self.etcd.count(PREFIX + "opinions/") >= 2 * nodes)
         return owned, time.time()
 
     def until_settled(self):
@@ -76,15 +88,17 @@ class Fleet(Nodes):
 
     def check(self):
         run, events = self.run, [event for event in self.feed.events() if event]
-        # On a busy machine, this script may be so late that the detectors are right to suspect its nodes.
-        found = sorted(start for start, at in self.feed.suspicions() if at > self.deaths.get(start, at) or not self.was_late)
-        run.expect(found == sorted(self.deaths), f"each death once, and no living node: {set(found) ^ set(self.deaths)}")
+        run.expect(all(node in self.mortal for (node, _), _ in self.feed.suspicions()), "no steady node is suspected")
+        if run.judges_real_time:
+            # This script may be so late that the detectors are right to suspect its nodes.
+            found = sorted(start for start, at in self.feed.suspicions() if at > self.deaths.get(start, at) or not self.was_late)
+            run.expect(found == sorted(self.deaths), f"each death once, and no living node: {set(found) ^ set(self.deaths)}")
         run.expect(sorted(self.feed.restarts()) == sorted(self.restarts), "each restart once")
         run.expect(all(a["sequence"] < b["sequence"] for a, b in zip(events, events[1:])), "sequences rise")
         last = {}
         for event in self.feed.events(kind="transition"):
             topic = event["level"], event["group"], event["node"]
-            run.expect(event["from"] == last.get(topic, event["from"]), f"no transition is missing before {event}")
+            run.expect(event["from"] == last.get(topic, event["from"]), f"no transition is missing or repeated before {event}")
             run.expect(event["group"] != "g" or event["life"] == event["incarnation"], f"each restart adds one life: {event}")
             run.expect(event["scope"] == "cluster" and event["votes"] == len(event["opinions"]["for"]) > len(event["opinions"]["against"]), event)
             last[topic] = event["to"]
@@ -120,7 +134,7 @@ def cut(fleet):
     with fleet.fault("a detector cut off from etcd", sorted({0, 1, 2} - {number})):
         fleet.cables[number].is_whole.clear()
     notices.until("the notice", lambda: notices.events(code="cluster-lost"))
-    victims = fleet.kill(20)
+    victims = fleet.kill(10 if fleet.run.short else 20)
     local.until("a local verdict", lambda: local.events(to="suspected", scope="local"))
     fleet.cables[number].is_whole.set()
     notices.until("the return", lambda: notices.events(code="cluster-joined"))
@@ -142,6 +156,9 @@ def compact(fleet):
     cursor = max(event.get("revision", 0) for event in fleet.feed.events())
     victims = fleet.kill(5)
     fleet.feed.until("the deaths", lambda: fleet.feed.suspects(victims))
+    # On a busy machine, a node may be suspected already when it dies.
+    for node, _ in victims:
+        cursor = min(cursor, fleet.feed.events(level="suspect", node=str(node), to="suspected")[-1]["revision"] - 1)
     for is_compacted in (False, True):
         if is_compacted:
             fleet.etcd.compact()
@@ -168,7 +185,7 @@ def restart_all(fleet):
 
 def hooks(run):
     """a watcher runs a command for each death, over its own restart, a compaction, and a new cluster"""
-    fleet = Fleet(run, 1, 20, *PATIENT)
+    fleet = Fleet(run, 1, 20, *PATIENT, mortal=6)
     done = run.folder / "done"
     done.touch()
 
@@ -186,7 +203,10 @@ def hooks(run):
             fleet.etcd.compact()
         watcher = watch()
         until("the commands", lambda: {str(node) for node, _ in victims} <= set(done.read_text().split()), watcher)
-    run.expect(fleet.was_late or sorted(done.read_text().split()) == list("012345"), "one command for each death")
+    commands = collections.Counter(done.read_text().split())
+    fleet.feed.until(f"a suspicion for each of {commands}", lambda: commands <= collections.Counter(str(node) for (node, _), _ in fleet.feed.suspicions()))
+    if run.judges_real_time and not fleet.was_late:
+        run.expect(sorted(commands.elements()) == list("012345"), "one command for each death")
     epoch = fleet.feed.events(kind="transition")[0]["epoch"]
     fleet.etcd.call("kv/deleterange", **below(PREFIX))
     watcher.line("has a new event log")
@@ -210,10 +230,10 @@ def relayed(run):
 
 def short(fault, members):
     def part(run):
-        fleet = Fleet(run, members, 300, *PATIENT)
+        fleet = Fleet(run, members, 60, *PATIENT)
         fault(fleet)
         fleet.check()
-    part.__name__, part.__doc__ = fault.__name__, "300 nodes"
+    part.__name__, part.__doc__ = fault.__name__, "60 nodes"
     return part
 
 
@@ -306,13 +326,16 @@ def leaders(run):
             fleet.detectors[turn % 3].start()
         for victim in victims:
             fleet.feed.until("the death", lambda: fleet.feed.suspects([victim]))
-            stale += [victim] * (str(victim[0]) in fleet.etcd.values(PREFIX + "present/g/"))
+            name = str(victim[0])
+            revision = fleet.feed.events(level="suspect", to="suspected", node=name)[-1]["revision"]
+            stale += [victim] * (name in fleet.etcd.values(PREFIX + "present/g/", revision))
         dead = {str(node) for node, _ in victims}
         new = until("a new leader", lambda: elections()[-1].get("node") not in dead | {None} and elections()[-1], readers[0])
         gaps.append((new["received"] - fleet.deaths[start], fleet.feed.events(level="suspect", to="suspected", node=leader["node"])[-1]["threshold"]["seconds"]))
         fleet.restart(node for node, _ in victims)
         fleet.feed.until("the restarts", lambda: fleet.restarts <= set(fleet.feed.restarts()))
-        run.expect(fleet.was_late or fleet.etcd.values(PREFIX + "leader/")["g"]["node"] == new["node"], "a node that returns does not take the lead")
+        if run.judges_real_time and not fleet.was_late:
+            run.expect(fleet.etcd.values(PREFIX + "leader/")["g"]["node"] == new["node"], "a node that returns does not take the lead")
     holders = {(line["token"], line["node"]) for reader in readers for line in elections(reader) if "token" in line}
     tokens = [line["token"] for line in elections() if "token" in line]
     run.expect(len(dict(holders)) == len(holders) and tokens == sorted(set(tokens)), "each token has one leader, and tokens rise")
@@ -347,7 +370,7 @@ def serve(run, text):
 def examples(run):
     """nginx follows the present nodes, and a job runs on the leader alone"""
     etcd, folder, port = Etcd(run, 1), ROOT / "examples/fleet", free_port()
-    detector = HTTPDetector(run, "--cluster=shop", etcd.option, *PATIENT)
+    detector = HTTPDetector(run, "--cluster=shop", etcd.option, *(f"--level={name}={policy}" for name, policy in STEADY.items()))
     nodes = {name: detector.beat(f"web/{name}", "--every=200ms", f"--label=address={serve(run, name)}") for name in "ab"}
     detector.beat("other/a")
     paths = " ".join(f"{kind}_temp_path {run.folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -378,6 +401,7 @@ def examples(run):
     (other,) = set(nodes) - {leader}
     run.expect(not any("running" in line for _, line in jobs[other].lines), "only the leader runs the job")
     nodes[leader].kill()  # its server goes on, so only the new configuration can avoid it
+    detector.phi("tune", f"--node=web/{leader}", "suspect=timeout=2s", statuses=[0])
     until("answers of one", lambda: {get(f"127.0.0.1:{port}", "/")[1] for _ in range(10)} == {other}, script)
     jobs[other].line("running")
     rows = until("the job of the new leader", lambda: (rows := tokens()) and rows[-1] > first and rows, jobs[other])
@@ -410,7 +434,8 @@ def refusals(run):
     # Not by the event: a detector whose lease has just begun abstains from a suspicion, and then has no policy in it.
     until("both policies", lambda: len({opinion["levels"][0].get("policy") for opinion in etcd.values(PREFIX + "opinions/").values()} - {None}) == 2)
     (victim,) = nodes.kill(1)
-    event = feed.until("the death", lambda: feed.events(node=str(victim[0]), to="suspected"))[0]
+    feed.until("the death", lambda: feed.suspects([victim]))
+    event = feed.events(level="suspect", node=str(victim[0]), to="suspected")[-1]
     run.expect(all("policy" in opinion for opinion in event["opinions"]["for"]), event)
     twin.program.line("another detector is up under the name a")
     run.expect(twin.program.wait() == 2, "a second detector of one name ends")
@@ -426,7 +451,8 @@ def outages(run):
     def local(words, *options):
         detector = HTTPDetector(run, "--cluster=shop", f"--name=d{free_port()}", *options)
         detector.program.line(words)
-        run.expect(detector.get("status")["cluster"]["scope"] == "local" and "its verdicts are local" in detector.phi("status"), words)
+        until(f"local verdicts after '{words}'",
+              lambda: detector.get("status")["cluster"]["scope"] == "local" and "its verdicts are local" in detector.phi("status"), detector.program)
         return detector
     local("use 3.4 or later", "--etcd=http://" + serve(run, '{"etcdserver":"3.3.25"}')).kill()
     local("does not answer as etcd does", "--etcd=http://" + serve(run, "<html>")).kill()

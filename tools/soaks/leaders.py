@@ -329,11 +329,10 @@ echo "$state $PHI_LEADER $PHI_LEADER_TOKEN $PPID $(date +%s.%N)" >>jobs; sleep 3
             beats[name].stop()
         leads[name].wait(120)
         successor = until("the next job", lambda turn=turn: jobs(run)[turn + 1:])[0]
-        if not with_beat and name != "old":
+        if not with_beat:
             run.expect(len(ends.read_text().split()) == finished + 1, f"the job of {name} has finished")
-            if successor[1] != "old":
-                gaps.append(float(successor[4]) - float(ends.read_text().split()[-1]))
-                run.expect(not any("the command starts in" in line for _, line in leads[successor[1]].lines[-3:]), "the next job does not wait")
+            gaps.append(float(successor[4]) - float(ends.read_text().split()[-1]))
+            run.expect(not any("the command starts in" in line for _, line in leads[successor[1]].lines[-3:]), "the next job does not wait")
         if with_beat:
             beats[name] = detector.beat(f"g/{name}")
         leads[name] = lead(name)

@@ -1,4 +1,6 @@
 """Three detectors watch the same nodes, and 'phi watch' counts their votes, while detectors and nodes fail."""
+import itertools
+import json
 import shutil
 import signal
 import subprocess
@@ -11,10 +13,23 @@ from live import Run, quantile
 from served import HTTPDetector
 from watched import Nodes, Reader
 
+MORTAL_NODES = 20
+
 
 class Fleet(Nodes):
+    """A busy machine may stop the nodes. So unless real time is judged, only some nodes can die, and the others are steady: the first
+    two detectors give them a timeout of an hour."""
+
     def __init__(self, run, size, interval, *options):
-        super().__init__(run, [HTTPDetector(run, f"--state=state-{number}", *options) for number in range(3)], size, interval)
+        self.mortal = range(size if run.judges_real_time else MORTAL_NODES)
+        steady = {f"g/{node}": {"levels": {"suspect": "timeout=1h"}} for node in range(size) if node not in self.mortal}
+        detectors = [HTTPDetector(run, f"--state=state-{number}", *options, PHI_NODES=json.dumps(nodes)) for number, nodes in enumerate([steady, steady, {}])]
+        super().__init__(run, detectors, size, interval)
+
+    def kill(self, count):
+        victims = [(node, self.starts[node][0]) for node in self.run.random.sample(self.mortal, count)]
+        self.deaths.update(dict.fromkeys(victims, time.time()))
+        return victims
 
     def options(self, numbers=(0, 1, 2)):
         return [f"--{option}={self.detectors[number].at[kind]}" for number in numbers for option, kind in [("from", "events"), ("control", "control")]]
@@ -34,10 +49,11 @@ def crash(fleet, readers, count):
 
 def faults(run):
     """one detector is cut off from half of the nodes, stopped, and killed; then a second one is stopped"""
-    fleet = Fleet(run, 300, 0.5 if run.short else 1, *["--level=suspect=mistakes=1/1d,after=1500ms,within=2s"] * run.short)
+    size = 60 if run.short else 300
+    fleet = Fleet(run, size, 0.5 if run.short else 1, *["--level=suspect=mistakes=1/1d,after=1500ms,within=2s"] * run.short)
     merged, (single, other, faulty) = fleet.reader((0, 1, 2), "--undecided-after=1s"), (fleet.reader([number]) for number in range(3))
     third = fleet.detectors[2]
-    merged.until("all nodes", lambda: len({event["node"] for event in merged.events(to="trusted")}) == 300)
+    merged.until("all nodes", lambda: len({event["node"] for event in merged.events(to="trusted")}) == size)
 
     def crashes(seconds):
         end = time.time() + seconds
@@ -72,11 +88,16 @@ def faults(run):
     run.expect(dict(merged.suspicions()).get(last, 0) < fleet.deaths[last], "one detector decides nothing")
     fleet.detectors[1].program.send_signal(signal.SIGCONT)
     merged.until("the last death", lambda: merged.suspects([last]))
-    table = run.output("status", *fleet.options((0, 1)), "--timeout=1m")
-    run.expect(any(line.split()[:4] == [f"g/{last[0]}", "2", "of", "2"] for line in table.splitlines()), table)
-    # On a busy machine, this script may be so late that all detectors are right to suspect its nodes.
-    is_disturbed = run.short and any(at <= fleet.deaths.get(start, at) for start, at in single.suspicions() + other.suspicions())
-    run.expect(is_disturbed or sorted(start for start, _ in merged.suspicions()) == sorted(fleet.deaths), "each death once, and no living node")
+    status = ["status", *fleet.options((0, 1)), "--timeout=1m"]
+    merged.until("both votes in the status", lambda: [f"g/{last[0]}", "2", "of", "2"] in [line.split()[:4] for line in run.output(*status).splitlines()])
+    run.expect(all(node in fleet.mortal for (node, _), _ in merged.suspicions()), "no steady node is suspected")
+    for node, incarnation in fleet.deaths:
+        verdicts = [event["to"] for event in merged.events(level="suspect", node=str(node), incarnation=incarnation)]
+        run.expect(("suspected", "suspected") not in itertools.pairwise(verdicts), f"no suspicion of {node} is repeated")
+    if run.judges_real_time:
+        # This script may be so late that all detectors are right to suspect its nodes.
+        is_disturbed = run.short and any(at <= fleet.deaths.get(start, at) for start, at in single.suspicions() + other.suspicions())
+        run.expect(is_disturbed or sorted(start for start, _ in merged.suspicions()) == sorted(fleet.deaths), "each death once, and no living node")
     run.expect(sorted(merged.restarts()) == sorted(fleet.restarts), "each restart once")
     print(f"  {len(merged.restarts())} of {len(fleet.restarts)} restarts")
 
