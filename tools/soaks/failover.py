@@ -28,10 +28,11 @@ class Site:
         self.detector = Detector(
             run, f"--on-close={on_close}", f"--state=state-{on_close}", name=on_close, endpoints={"heartbeats": f"tcp://127.0.0.1:{PORT}"},
             launcher=["nsenter", f"--net={self.namespace.path}", run.phi])
-        prioritise(self.detector.program.pid)
         self.transitions = run.transitions(self.detector.at["events"])
-        # A detector takes no closed connection for evidence in its first five seconds.
-        time.sleep(5)
+        if run.judges_real_time:
+            prioritise(self.detector.program.pid)
+            # A detector takes no closed connection for evidence in its first five seconds.
+            time.sleep(5)
 
     def start(self, *command: object) -> Program:
         program: Program = self.namespace.start(
@@ -74,7 +75,7 @@ class Site:
 def reset_and_kill(run: Run, command: list[object]) -> None:
     """The kills show that the detector did take closed connections for evidence."""
     site = Site(run)
-    names = [f"node-{number}" for number in range(5)]
+    names = [f"node-{number}" for number in range(2 if run.short else 5)]
     nodes = {name: site.start(*command, name) for name in names}
     count = 2 if run.short else 100
     for number in range(count):

@@ -114,6 +114,8 @@ def joins(run):
     started = max(next(at for at, line in agent.lines if "message=ready" in line) for agent in agents if agent.ready())
     for agent in agents:
         until_status(run, agent, "all agents to be trusted", f"{size - 1} trusted")
+    if run.short:
+        return
     last = max(datetime.fromisoformat(node["since"][:26] + "+00:00").timestamp() for agent in agents
                for node in json.loads(run.output("status", "--json", "--timeout=60s", "--control", agent.ready()["control"]))["nodes"])
     print(f"  {size} agents ran after {started - start:.1f} s; each trusted all others {last - started:.1f} s later")

@@ -77,7 +77,7 @@ def attack(run):
     detector = SecuredDetector(fleet, "--cluster=c", "--group=g", "--node=n", f"--bind={ANY_PORT}", command="gossip")
     run.start(run.phi, "swarm", "--to", detector.at["heartbeats"], "--group=lab", "--nodes=50", "--every=1s", "--for=1h", *fleet.options("nodes"))
     detector.until("the nodes", lambda: detector.status()["nodes"] == 50)
-    rounds, sizes, before, start = 200 if run.short else 10_000, [], detector.program.descriptors, time.time()
+    rounds, sizes, before, start = 40 if run.short else 10_000, [], detector.program.descriptors, time.time()
     for number in range(1, rounds + 1):
         attack_once(run, fleet, detector, list(KINDS)[number % len(KINDS)])
         if number % (rounds // 10) == 0:

@@ -9,6 +9,7 @@ import statistics
 import sys
 import time
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -44,12 +45,12 @@ class HostedDetector(Detector):
         super().__init__(run, *own_keys, *options, command=command, name=name, launcher=["nsenter", f"--net={host.path}", run.phi], endpoints=endpoints)
         self.heartbeats = self.endpoints["heartbeats"]
         self.node_options = [f"--to={self.heartbeats}", *keys("publisher")]
-        self.operator_options = [f"--control={self.endpoints['control']}", *keys("operator")]
+        self.operator_options = [f"--control={self.endpoints['control']}", "--timeout=60s", *keys("operator")]
         self._watcher = run.start(run.phi, "watch", "--json", f"--from={self.endpoints['events']}", *self.operator_options)
         self._watcher.line("up to date")
 
     def nodes(self) -> list[Event]:
-        nodes: list[Event] = json.loads(self.run.output("status", "--json", "--timeout=60s", *self.operator_options))["nodes"]
+        nodes: list[Event] = json.loads(self.run.output("status", "--json", *self.operator_options))["nodes"]
         return nodes
 
     def changes(self, to: str, since: float, level: str = "suspect") -> list[Event]:
@@ -133,20 +134,22 @@ def tcp_options(program: Program, port: int) -> list[dict[str, int | None]]:
 def options(run: Run) -> None:
     """each connection has the options of its kind"""
     programs = EveryKind(run)
-    for name, sender in programs.senders.items():
-        port = 7713 if name == "gossip" else 7710
-        found = until(f"a paced connection of '{name}'", lambda sender=sender, port=port: [each for each in tcp_options(sender, port) if each["thin"]])[0]
-        run.expect(found["unacknowledged"] == 10_000, f"the sender '{name}' gives up in time: {found}")
-        run.expect((found["max_wait"] or 0) < 10_000, f"the sender '{name}' limits its wait: {found}")
+    detector = programs.detector.program
+
+    def is_paced(name: str) -> bool:
+        found = tcp_options(programs.senders[name], 7713 if name == "gossip" else 7710)
+        return any(each["thin"] and each["unacknowledged"] == 10_000 and (each["max_wait"] or 0) < 10_000 for each in found)
 
     def probes(port: int) -> set[tuple[int | None, ...]]:
-        found = until("a connection", lambda: tcp_options(programs.detector.program, port))
-        return {(each["idle"], each["interval"], each["count"]) if each["probes"] else () for each in found}
+        return {(each["idle"], each["interval"], each["count"]) if each["probes"] else () for each in tcp_options(detector, port)}
 
-    run.expect(probes(7710) == {(2, 1, 8), (30, 10, 3)}, f"the detector probes its nodes: {probes(7710)}")
-    limits = {each["idle"]: each["unacknowledged"] for each in tcp_options(programs.detector.program, 7710)}
-    run.expect(limits.get(2) == 10_000, f"the detector gives up in time on a node to which it has connected: {limits}")
-    run.expect(probes(7711) == probes(7712) == {(30, 10, 3)}, "the detector probes both connections of a subscriber")
+    # A program sets the options one by one, after the connection has opened.
+    for name in programs.senders:
+        until(f"a paced connection of '{name}' that limits its wait, and gives up in time", partial(is_paced, name))
+    until("the detector to probe its nodes", lambda: probes(7710) == {(2, 1, 8), (30, 10, 3)})
+    until("the detector to give up in time on a node to which it has connected",
+          lambda: any(each["idle"] == 2 and each["unacknowledged"] == 10_000 for each in tcp_options(detector, 7710)))
+    until("the detector to probe both connections of a subscriber", lambda: probes(7711) == probes(7712) == {(30, 10, 3)})
 
 
 def paths(run: Run) -> None:

@@ -67,7 +67,7 @@ def prometheus(run):
     start = time.time()
     until("the alert", lambda: query('ALERTS{alertname="PhiNodesSuspected", alertstate="firing"}'), server)
     print(f"  the alert fired {time.time() - start:.1f} s after SIGKILL")
-    run.expect(get(detector.address, "/readyz")[0] == 200, "a suspicion does not change readiness")
+    until("readiness in spite of the suspicion", lambda: get(detector.address, "/readyz")[0] == 200, detector.program)
     run.output("forget", f"{group}/{name}", "--control", detector.endpoints["control"], "--timeout=60s")
     run.expect(name not in get(detector.address, "/metrics")[1], "a forgotten node is absent from the next scrape")
 

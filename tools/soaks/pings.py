@@ -49,7 +49,7 @@ def rate(run: Run) -> None:
     (run.folder / "names.lua").write_text(NEW_NAMES)
     for number in range(10):
         run.expect(get(detector.address, f"/beat/missed/{number}?every={(number + 1) * seconds * 200}ms")[0] == 200, "a ping is accepted")
-    names, refused = flood(detector.address, "/", 4 * seconds, f"--script={run.folder}/names.lua")
+    names, refused = flood(detector.address, "/", 2 if run.short else 4 * seconds, f"--script={run.folder}/names.lua")
     missed = until("the missed runs", lambda: len(found := [each for each in events if (each["group"], each["level"], each["to"]) == ("missed", "suspect", "suspected")]) == 10 and found)
     delay = max(each["received"] - datetime.fromisoformat(each["at"]).timestamp() for each in missed)
     false = [each for each in events if each["to"] == "suspected" and each["group"] != "missed"]

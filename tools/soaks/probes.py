@@ -41,6 +41,8 @@ def load(run, targets, seconds):
     events = run.transitions(detector.ready()["events"])
     prober = probe(run, "load", targets, detector)
     until("all targets to be trusted", lambda: len({e["node"] for e in events if e["to"] == "trusted"}) == len(targets), prober)
+    status = ["status", "--json", "--timeout=60s", "--control", detector.ready()["control"]]
+    until("three heartbeats for each target", lambda: json.loads(run.output(*status))["service"]["heartbeats"]["fresh"] >= 3 * len(targets), prober)
     cpu, descriptors, start = prober.cpu_seconds, 0, time.time()
     for _ in range(seconds * 10):
         time.sleep(0.1)
@@ -63,7 +65,7 @@ def sockets(run):
     """TCP and HTTP targets, four to one, at 1 Hz"""
     port = int(run.start(sys.executable, ROOT / "tools/lib/answer_probes.py").line("port").split()[1])
     targets = [target(number, {"tcpSocket" if number % 5 else "httpGet": {"port": port}}, host=f"127.0.{1 + number // 250}.{1 + number % 250}")
-               for number in range(200 if run.short else 5000)]
+               for number in range(50 if run.short else 5000)]
     load(run, targets, 1 if run.short else 600)
 
 

@@ -5,6 +5,7 @@ import http.client
 import http.server
 import itertools
 import json
+import os
 import re
 import struct
 import sys
@@ -66,7 +67,8 @@ class CountedDetector(Detector):
         self.counts.write_bytes(bytes(16))
         call("cc", "-O2", "-shared", "-fPIC", "-o", run.folder / "counter.so", ROOT / "tools/lib/heap_counter.c")
         tracer = [require("/usr/bin/strace", "strace"), "--daemonize", "--follow-forks", "-qq", "--output", self.calls] if is_traced else []
-        variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", f"PHI_LIMITS={{new_nodes: off, events: {kept_events}}}"]
+        libraries = f"{run.folder}/counter.so {os.environ.get('LD_PRELOAD', '')}"
+        variables = [f"LD_PRELOAD={libraries}", f"HEAP_COUNTS={self.counts}", f"PHI_LIMITS={{new_nodes: off, events: {kept_events}}}"]
         state = unless_given("--state=none", options)
         super().__init__(run, *state, *options, name="counted", launcher=[*tracer, "env", *variables, run.phi])
         self.sender = Sender(run, self.at["heartbeats"])
@@ -146,6 +148,8 @@ def allocations(run: Run) -> None:
         frames, before = compact(1000, range(start, start + 50)), detector.heap().allocations
         detector.receive(frames)
         counts.append((detector.heap().allocations - before) / len(frames))
+        if run.short and counts[-1] <= MAX_ALLOCATIONS_PER_HEARTBEAT:
+            break
     each = min(counts)
     run.expect(detector.heap().allocations > 10_000, "the allocations of the first events are counted")
     print(f"  {each:.3f} per heartbeat")
@@ -176,6 +180,9 @@ def events(run: Run) -> None:
 
 def system_calls(run: Run) -> None:
     """system calls of all threads, for heartbeats that arrive together and for ones that arrive alone"""
+    if not run.judges_real_time:
+        print("  skipped: the machine's speed decides which heartbeats arrive together, and how often timers fire meanwhile")
+        return
     detector = CountedDetector(run, is_traced=True)
     detector.add_nodes(range(1000))
     frames, before = compact(1000, range(3, 103)), detector.system_calls()
