@@ -51,7 +51,7 @@ def test_a_node_that_dies_during_a_restart_alerts(run, kind):
     node.kill()
     detector.start()
     until("the alert", lambda: "web/web-1" in alerts(run), detector.program)
-    assert "timeout=1.5s" in detector.phi("tune", "--group=web").replace("1500ms", "1.5s")
+    assert "timeout=1.5s" in detector.phi("tune", "--group=web", "--json").replace("1500ms", "1.5s")
     assert Path(detector.at["state"], "phi.sqlite").exists()
     expected = {"port": [f"detector-{port}"], "agent": [f"agent-{port}"], "unit": [], "file": [Path(detector.at["state"]).name]}
     assert homes(run) == expected[kind]
