@@ -35,8 +35,16 @@ package func inFull<Value>(_ full: Value, quickly quick: Value) -> Value {
 }
 
 /// Seeds for a test that takes long with many of them: all in a soak, and else only the first ones.
-package func seeds(_ all: UInt64, quickly few: UInt64) -> Range<UInt64> {
-    0..<inFull(all, quickly: few)
+/// - Parameter kept: Seeds that have failed once, or that choose a case which the first ones lack. CI runs them too.
+package func seeds(_ all: UInt64, quickly few: UInt64, kept: [UInt64] = []) -> [UInt64] {
+    let count = inFull(all, quickly: few)
+    return Array(0..<count) + withSlow(kept.filter { $0 >= count }, quickly: [])
+}
+
+/// The seeds of generated histories. PHI_HISTORIES sets their number for a long run.
+package func historySeeds(_ all: UInt64, quickly few: UInt64, kept: [UInt64] = []) -> [UInt64] {
+    let stated = ProcessInfo.processInfo.environment["PHI_HISTORIES"].flatMap(UInt64.init)
+    return seeds(stated ?? all, quickly: stated ?? few, kept: kept)
 }
 
 /// Cases for a test that takes long with many of them: all with `tools/test --all`, and else one in `step`, from the first on.

@@ -3,8 +3,8 @@ import PhiAccrual
 import Testing
 
 /// Tests that take longer than an ordinary test may, or that gain from randomness and repetition. `tools/soak` runs one
-/// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, which takes at most
-/// 20 s.
+/// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, without its claims
+/// about real time.
 package enum Soak: String, CaseIterable, Sendable {
     case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 24, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
@@ -13,8 +13,9 @@ package enum Soak: String, CaseIterable, Sendable {
     case cluster  // replaces the sender of a cluster; in full all three detectors, and etcd fails and fills up
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
+    case counts  // runs all tests with their full counts of seeds, of which CI takes a few; it has no short form
     case failover  // resets connections of living nodes, and kills balanced backends: 4 and 1, or 200 and 25 times
-    case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
+    case faults  // simulates random mixtures of all faults: the same 400 each time, or 20,000 new ones
     case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
     case fuzz  // gives each parser mutated inputs: 200 to 2,000, or ten million that coverage guides (see tools/fuzz)
@@ -35,11 +36,12 @@ package enum Soak: String, CaseIterable, Sendable {
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
-    case service  // simulates an hour in which each part may fail, and asks what a user would ask: 8 times, or 2,000
+    case service  // simulates an hour in which each part may fail, and asks what a user would ask: 4 times, or 2,000
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
-    case store  // drives a state store through faults, beside a detector that never stops: 20 or 1,000 times
-    case twins  // simulates one detector beside three that fail, and compares them: 16 times, or with 500 new seeds
+    case store  // drives a state store through faults, beside a detector that never stops: 6 or 1,000 times
+    case timing  // runs all tests with their claims about real time; it needs a quiet machine, and has no short form
+    case twins  // simulates one detector beside three that fail, and compares them: 6 times, or with 500 new seeds
     case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
     case workflows  // runs the steps of GitHub's workflows in a new system; it needs root, and has no short form
 

@@ -12,7 +12,7 @@ import Testing
 @Suite struct `After any mixture of faults` {
     /// The faults last for 60 s. Within 60 of the 120 intervals after them, all verdicts must be right.
     private static let (faults, settling, end) = (60, 120, 180)
-    private static let count = Soak.isFull ? 20_000 : 2000
+    private static let count = Soak.isFull ? 20_000 : inFull(2000, quickly: 400)
     /// Seeds that failed once, in scenarios in which nothing is planned.
     private static let kept: [UInt64] = [49_023_392, 1_000_014_937]
     /// The same with all faults.

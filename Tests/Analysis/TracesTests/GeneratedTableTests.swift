@@ -115,7 +115,7 @@ extension Reading {
 }
 
 @Suite struct `A generated table` {
-    @Test(arguments: seeds(110, quickly: 12))
+    @Test(arguments: seeds(110, quickly: 12, kept: [43]))
     func `is read rightly, or else it is ambiguous and Phi names the option that does`(seed: UInt64) {
         let table = GeneratedTable(seed: seed)
         let reading = Reading(table.text)

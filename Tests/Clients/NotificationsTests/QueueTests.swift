@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test(arguments: kinds, inFull(0..<8 as Range<UInt64>, quickly: 2..<4))
+    @Test(arguments: kinds, withSlow(0..<8 as Range<UInt64>, quickly: 2..<4))
     func `sends what is firing first and within ten seconds of a return, whatever has piled up`(
         kind: Receiver.Kind, seed: UInt64
     ) throws {

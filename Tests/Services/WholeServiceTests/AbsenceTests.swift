@@ -5,7 +5,7 @@ import Testing
 
 /// The promise: whatever is away for most of the time gets one critical alert, which stays open while that lasts.
 /// The converse: what is planned, or happens once, tells no one.
-@Suite struct `Whatever is away most of the time is down` {
+@Suite(.slow) struct `Whatever is away most of the time is down` {
     private static let troubles: [[Fault]] = [
         [Fault(part: .node(0), kind: .crash, start: 100, down: 9, up: 1, times: 70)],
         [Fault(part: .node(0), kind: .stop, start: 100, down: 45, up: 5, times: 14)],
@@ -21,7 +21,7 @@ import Testing
         return Set(firing.map(\.incident.id))
     }
 
-    @Test(.slow, arguments: troubles, [1, 3]) func `with one alert`(faults: [Fault], detectors: Int) throws {
+    @Test(arguments: troubles, [1, 3]) func `with one alert`(faults: [Fault], detectors: Int) throws {
         let world = try StoryWorld(Story(faults: faults), detectors: detectors)
         #expect(try world.play(until: 750) == [])
         let pages = Self.firing(in: world, "critical")
@@ -29,7 +29,7 @@ import Testing
         #expect(!world.messages.contains { $0.message.phase == .ended && pages.contains($0.message.incident.id) })
     }
 
-    @Test(.slow) func `also if each node of a group lives only once`() throws {
+    @Test func `also if each node of a group lives only once`() throws {
         // The ten nodes are stopped, and then start in turn for two seconds each.
         let faults = (0..<10).flatMap { index in
             [
@@ -45,7 +45,7 @@ import Testing
         #expect(world.messages.last?.message.incident.endReason == .recovered)
     }
 
-    @Test(.slow) func `also if the detector stops holding the nodes`() throws {
+    @Test func `also if the detector stops holding the nodes`() throws {
         let loop = Fault(part: .group("db"), kind: .hang, start: 100, down: 20, up: 4, times: 29)
         let world = try StoryWorld(Story(faults: [loop]))
         #expect(try world.play(until: 750) == [])
@@ -53,21 +53,21 @@ import Testing
         #expect(!world.messages.contains { $0.message.incident.endReason == .recovered }, "\(world.summaries)")
     }
 
-    @Test(.slow) func `also if a relay is back just after each hold has expired`() throws {
+    @Test func `also if a relay is back just after each hold has expired`() throws {
         let loop = Fault(part: .relay, kind: .stop, start: 100, down: 33, up: 2, times: 20)
         let world = try StoryWorld(Story(faults: [loop]))
         #expect(try world.play(until: 750) == [])
         #expect(Self.firing(in: world, "critical").count == 1, "\(world.summaries)")
     }
 
-    @Test(.slow, arguments: [(33, 39), (690, 32)])
+    @Test(arguments: [(33, 39), (690, 32)])
     func `also if the detector restarts during most holds`(relayDown: Int, detectorUp: Int) throws {
         let loop = Fault(part: .relay, kind: .stop, start: 100, down: relayDown, up: 2, times: 700 / (relayDown + 2))
         let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: detectorUp, times: 15)
         #expect(try StoryWorld(Story(faults: [loop, restarts])).play(until: 750) == [])
     }
 
-    @Test(.slow) func `but a hold does not last for the detector's whole downtime`() throws {
+    @Test func `but a hold does not last for the detector's whole downtime`() throws {
         let blips = Fault(part: .relay, kind: .crash, start: 100, down: 8, up: 52, times: 5)
         let downtime = Fault(part: .detector, kind: .crash, start: 346, down: 270)
         let world = try StoryWorld(Story(faults: [blips, downtime]))
@@ -75,12 +75,12 @@ import Testing
         #expect(Self.firing(in: world, "critical") == [], "\(world.summaries)")
     }
 
-    @Test(.slow, arguments: troubles) func `also if the detector keeps restarting`(faults: [Fault]) throws {
+    @Test(arguments: troubles) func `also if the detector keeps restarting`(faults: [Fault]) throws {
         let restarts = Fault(part: .detector, kind: .crash, start: 120, down: 1, up: 39, times: 15)
         #expect(try StoryWorld(Story(faults: faults + [restarts])).play(until: 750) == [])
     }
 
-    @Test(.slow, arguments: [Fault.Kind.crash, .stop], [2, 4, 8])
+    @Test(arguments: [Fault.Kind.crash, .stop], [2, 4, 8])
     func `also if no run of the detector can suspect a node`(kind: Fault.Kind, up: Int) throws {
         let death = Fault(part: .node(0), kind: .crash, start: 100, down: 900)
         let restarts = Fault(part: .detector, kind: kind, start: 100, down: 1, up: up, times: 300)
@@ -88,7 +88,6 @@ import Testing
     }
 
     @Test(
-        .slow,
         arguments: [
             Fault(part: .node(0), kind: .crash, start: 100, down: 4, up: 20, times: 10),
             Fault(part: .node(0), kind: .stop, start: 100, down: 20, up: 40, times: 6),
@@ -103,7 +102,6 @@ import Testing
     }
 
     @Test(
-        .slow,
         arguments: [
             // A rolling deploy, a scale-down, a reboot of a whole group, and finished work.
             (10..<13).map { Fault(part: .node($0), kind: .stop, start: 20 * $0, down: 15) },
@@ -127,7 +125,7 @@ import Testing
         #expect(world.summaries == [])
     }
 
-    @Test(.slow) func `but restarts of a detector that hears its nodes tell no one`() throws {
+    @Test func `but restarts of a detector that hears its nodes tell no one`() throws {
         let restarts = Fault(part: .detector, kind: .stop, start: 100, down: 1, up: 4, times: 12)
         let world = try StoryWorld(Story(faults: [restarts]))
         #expect(try world.play(until: 400) == [])

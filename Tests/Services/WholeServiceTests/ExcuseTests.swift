@@ -9,7 +9,7 @@ import Testing
 @testable import PhiNotifications
 
 /// The promise: whatever has delayed an alert once does not delay it again. The converse: the first excuse counts in full.
-@Suite struct `An excuse does not renew itself` {
+@Suite(.slow) struct `An excuse does not renew itself` {
     private final class Site {
         let service: SimulatedService
         var random: SplitMix64

@@ -7,17 +7,18 @@ import Testing
 @Suite struct `The whole service` {
     @Test(Soak.service.trait) func `does what a user expects in generated stories`() throws {
         let first = try Soak.service.seed(short: 0)
-        for seed in first..<first + (Soak.isFull ? 2000 : 8) {
+        let kept: [UInt64] = [1517]
+        for seed in kept + Array(first..<first + (Soak.isFull ? 2000 : inFull(8, quickly: 4))) {
             let story = Story(generatedFrom: seed)
             guard let complaint = try StoryWorld(story).play().first else { continue }
             Issue.record("\(try Trial(story: story, complaint: complaint).shrunk())")
         }
     }
 
-    @Test(.slow) func `pages for a death, and ends the page`() throws {
-        let death = Fault(part: .node(0), kind: .crash, start: 300, down: 900)
+    @Test func `pages for a death, and ends the page`() throws {
+        let death = Fault(part: .node(0), kind: .crash, start: withSlow(300, quickly: 60), down: withSlow(900, quickly: 40))
         let world = try StoryWorld(Story(faults: [death]))
-        #expect(try world.play() == [])
+        #expect(try world.play(until: withSlow(Story.length, quickly: 240)) == [])
         #expect(world.summaries.count == 2)
     }
 

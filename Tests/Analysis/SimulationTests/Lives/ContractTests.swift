@@ -252,7 +252,7 @@ extension [LifeStep] {
     }
 
     /// If bursts are fewer than twelve steps apart, one step may be late.
-    @Test(arguments: seeds(300, quickly: 40), [12.0, 3]) func `keeps its pace through short bursts`(
+    @Test(arguments: seeds(300, quickly: 40, kept: [298]), [12.0, 3]) func `keeps its pace through short bursts`(
         seed: UInt64, fewestStepsBetween: Double
     ) throws {
         var draw = LifeGenerator(seed: seed)

@@ -12,7 +12,7 @@ import Testing
 ///
 /// The converse: no living, paused, or expected node loses its place, no node is refused while another has been dead for long, all
 /// alerts end when the trouble is over, and nodes that come and go with goodbyes page no one.
-@Suite struct `A detector at its limit of nodes` {
+@Suite(.slow) struct `A detector at its limit of nodes` {
     @Test(arguments: historySeeds(24, quickly: 4)) func `hides no one`(seed: UInt64) throws {
         let site = try CrowdedSite(seed: seed)
         for _ in 0..<25 { try site.playRound() }

@@ -4,7 +4,7 @@ import PhiIncidents
 import PhiTestSupport
 import Testing
 
-@Suite struct `A node that outlived an outage, or started after it` {
+@Suite(.slow) struct `A node that outlived an outage, or started after it` {
     @Test(arguments: historySeeds(24, quickly: 4)) func `gets a new page when it dies`(seed: UInt64) throws {
         let site = try NeglectedSite(seed: seed)
         for _ in 0..<12 { try site.playRound() }

@@ -17,7 +17,7 @@ import Testing
         return violations.isEmpty ? nil : (["seed \(seed)"] + violations + life.story).joined(separator: "\n")
     }
 
-    @Test(arguments: withSlow(kept, quickly: [kept[0]])) func `keep their promises where they once broke them`(
+    @Test(.slow, arguments: kept) func `keep their promises where they once broke them`(
         seed: UInt64
     )
         throws

@@ -5,7 +5,7 @@ import PhiIncidents
 import PhiTestSupport
 import Testing
 
-@Suite struct `Each failed, missed, or hung run` {
+@Suite(.slow) struct `Each failed, missed, or hung run` {
     @Test(arguments: historySeeds(16, quickly: 4)) func `is told with its reason, until a run succeeds`(seed: UInt64)
         throws
     {

@@ -21,7 +21,7 @@ import Testing
         #expect(new.nodesInIncidents == Set((0..<6).map { ["web/n\($0)"] }))
     }
 
-    @Test func `notice that a new one hears no node, although it knows the jobs`() throws {
+    @Test(.slow) func `notice that a new one hears no node, although it knows the jobs`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         let new = try history.replace(2)
@@ -30,7 +30,7 @@ import Testing
         #expect(new.isDeaf)
     }
 
-    @Test func `end the alert for a run whose ping has waited at one without etcd`() throws {
+    @Test(.slow) func `end the alert for a run whose ping has waited at one without etcd`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         history.stop(10)
@@ -47,7 +47,7 @@ import Testing
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
-    @Test(arguments: withSlow([false, true], quickly: [false]))
+    @Test(.slow, arguments: [false, true])
     func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
         throws
     {
@@ -71,7 +71,7 @@ import Testing
         for member in history.members { #expect(member.states["jobs/backup"] == .suspected) }
     }
 
-    @Test func `name a node that only one hears, and do not blame it when that one stops`() throws {
+    @Test(.slow) func `name a node that only one hears, and do not blame it when that one stops`() throws {
         let history = try TwinHistory(seed: 1)
         history.sendsOnlyToFirst = [history.nodes[3].identity]
         try history.wait(45)
@@ -90,7 +90,7 @@ import Testing
         #expect(history.members[1].nodesInIncidents == [["web/n3"]])
     }
 
-    @Test(arguments: withSlow([false, true], quickly: [true])) func `do not page for the hold of one that is cut off`(
+    @Test(.slow, arguments: [false, true]) func `do not page for the hold of one that is cut off`(
         losesEtcd: Bool
     ) throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
@@ -103,7 +103,7 @@ import Testing
         #expect(history.story.filter { $0.contains("fell silent at once") } == [])
     }
 
-    @Test func `page for a long hold that all have`() throws {
+    @Test(.slow) func `page for a long hold that all have`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
         for node in history.nodes.indices { history.stop(node) }
@@ -113,7 +113,7 @@ import Testing
         #expect(ofSingle > 0 && messages.count == 2 * ofSingle, "\(messages)")
     }
 
-    @Test func `count the time of a hold that all have had as an outage`() throws {
+    @Test(.slow) func `count the time of a hold that all have had as an outage`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule())
         try history.wait(60)
         for node in 0..<10 { history.stop(node) }
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `do not take a run for hung whose end went to the others`() throws {
+    @Test(.slow) func `do not take a run for hung whose end went to the others`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         let job = try NodeAnnouncement(identity: NodeIdentity(group: "jobs", name: "backup"), labels: [:])
@@ -156,7 +156,7 @@ import Testing
     }
 
     /// Each ping goes to any detector, and no detector reaches another one.
-    @Test(arguments: historySeeds(12, quickly: 3))
+    @Test(.slow, arguments: historySeeds(12, quickly: 3))
     func `tell of a run that has hung while etcd was away, and of no other`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let history = try TwinHistory(seed: seed, hasListen: false)
@@ -186,7 +186,7 @@ import Testing
         for member in history.members { #expect(!member.nodesInIncidents.contains(["etl/load"])) }
     }
 
-    @Test func `tell of no run that has hung within a pause while etcd was away`() throws {
+    @Test(.slow) func `tell of no run that has hung within a pause while etcd was away`() throws {
         let history = try TwinHistory(seed: 1, hasListen: false)
         let job = try NodeAnnouncement(identity: NodeIdentity(group: "etl", name: "load"), labels: [:])
         func send(_ report: Ping.Report, thenWait seconds: Int) throws {
@@ -210,7 +210,7 @@ import Testing
         #expect(history.story.filter { $0.contains("etl/load") } == [])
     }
 
-    @Test func `report the nodes of a lost zone, if one of them is left`() throws {
+    @Test(.slow) func `report the nodes of a lost zone, if one of them is left`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule())
         try history.wait(60)
         history.server.stop()
@@ -221,7 +221,7 @@ import Testing
         #expect(history.story.contains { $0.contains("d2 sends firing") && $0.contains("7 of 10 nodes") })
     }
 
-    @Test func `let another one send what the sender cannot deliver`() throws {
+    @Test(.slow) func `let another one send what the sender cannot deliver`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         func sender() -> SimulatedService? { history.members.first { $0.isSender } }
@@ -235,7 +235,7 @@ import Testing
                 && history.story.contains { $0.contains("\(successor) sends") && $0.contains("web/n3") })
     }
 
-    @Test func `pass the role round only once if etcd has no room for the alerts`() throws {
+    @Test(.slow) func `pass the role round only once if etcd has no room for the alerts`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         let members = history.members.compactMap(\.cluster)
@@ -260,7 +260,7 @@ import Testing
         #expect(handovers() == [true, false])
     }
 
-    @Test func `keep the labels that a restored etcd has lost`() throws {
+    @Test(.slow) func `keep the labels that a restored etcd has lost`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
         let snapshot = history.server.data
@@ -278,7 +278,7 @@ import Testing
         }
     }
 
-    @Test func `follow a step of the clock once most of them have it`() throws {
+    @Test(.slow) func `follow a step of the clock once most of them have it`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(20)
         let members = history.members.compactMap(\.cluster)
@@ -332,8 +332,9 @@ import Testing
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            let drawn = (0..<(Soak.isFull ? 500 : 16) as Range<UInt64>).map { first &+ $0 }
-            for seed in drawn {
+            let drawn = (0..<(Soak.isFull ? 500 : inFull(16, quickly: 6)) as Range<UInt64>).map { first &+ $0 }
+            let kept: [UInt64] = [1010, 1114]
+            for seed in kept + drawn {
                 group.addTask {
                     let history = try TwinHistory(
                         seed: seed, hold: seed % 3 == 0 ? nil : HoldRule(), hasListen: seed % 10 != 0)

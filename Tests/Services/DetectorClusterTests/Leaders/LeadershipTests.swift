@@ -5,7 +5,7 @@ import Testing
 
 @testable import PhiDetectorCluster
 
-@Suite struct `The job of a leader` {
+@Suite(.slow) struct `The job of a leader` {
     private let a = Leader(node: "a", token: 10, labels: [:])
     private let b = Leader(node: "b", token: 20, labels: [:])
     /// `PHI_LIVES` asks for more.

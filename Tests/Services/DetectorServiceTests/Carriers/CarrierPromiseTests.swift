@@ -4,7 +4,7 @@ import PhiTestSupport
 import Testing
 
 struct `Whatever happens to relays and probers` {
-    @Test(arguments: historySeeds(24, quickly: 2) + withSlow([76, 207, 221, 276, 374], quickly: []))
+    @Test(arguments: historySeeds(24, quickly: 2, kept: [76, 207, 221, 276, 374]))
     func `each death and each bad run is told, no living node is blamed, and one cause is one page`(seed: UInt64) throws
     {
         var life = try SiteLife(seed: seed)

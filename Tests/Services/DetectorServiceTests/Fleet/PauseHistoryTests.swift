@@ -12,7 +12,7 @@ import Testing
     /// In these, an expected node is forgotten before it is heard.
     private static let keptSeeds: [UInt64] = [31, 77]
 
-    @Test(arguments: Set(historySeeds(24, quickly: 4) + keptSeeds).sorted())
+    @Test(arguments: historySeeds(24, quickly: 4, kept: keptSeeds))
     func `pauses a node exactly while a request or a window covers it`(seed: UInt64) throws {
         let history = try PauseHistory(seed: seed)
         for step in PauseHistory.steps(seed: seed) { try history.take(step) }

@@ -19,7 +19,7 @@ import Testing
     @Test(Soak.store.trait) func `does so in many histories`() async throws {
         try #require(SmallDisk.mayMount || !Soak.isFull, "the full form fills a disk of its own, which needs root")
         let seed = try Soak.store.seed(short: 100)
-        for number in 0..<UInt64(Soak.isFull ? 1000 : 20) {
+        for number in 0..<UInt64(Soak.isFull ? 1000 : inFull(20, quickly: 6)) {
             // Each failure is recorded with its seed.
             do { try await StoredHistory(seed: seed &+ number).run() } catch is ExpectationFailedError {}
         }
