@@ -54,6 +54,8 @@ for test in [] if "--list-tests" in arguments else tests:
         (folder / "new").rename(folder / "child")
         if name == "hangs":
             child.wait()
+    if name == "spins":
+        subprocess.run(["sh", "-c", "while :; do :; done"], check=True)
     if name == "crashes":
         os._exit(4)
     if name == "fails":

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-TOOLS = [f"tools/{name}" for name in ("setup", "build", "test", "compat", "commands", "pages", "package", "bench")]
+TOOLS = [f"tools/{name}" for name in ("setup", "build", "test", "soak", "outside", "compat", "commands", "pages", "package", "bench")]
 
 
 class Release(unittest.TestCase):

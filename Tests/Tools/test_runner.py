@@ -1,70 +1,28 @@
-"""Runs a copy of tools/test with stand-ins for the executable of the tests and for the other tools."""
-import json
+"""Checks that tools/test runs each test once, and reports what became of it."""
 import os
 import re
-import shutil
 import signal
 import subprocess
-import sys
-import tempfile
 import time
-import unittest
 from pathlib import Path
 from unittest import mock
 
-HERE = Path(__file__).resolve().parent
-WITH_KEYS = [f"SystemTests.S/passes/{name}Tests.swift:1:1" for name in ("LifeOfNodes", "Relay", "History", "StatusCommand", "LiveControl", "Gossip")]
+from runner_case import HERE, WITH_KEYS, RunnerCase, unit
+
+# It waits a hundred times, and prints how often something has asked to sleep meanwhile.
+WAITING_PROGRAM = """
+#include <poll.h>
+#include <stdio.h>
+static int sleeps;
+int usleep(unsigned microseconds) { return sleeps++, 0; }
+int main(void) {
+    for (int count = 0; count < 100; count++) poll(0, 0, 1);
+    printf("%d", sleeps);
+}
+"""
 
 
-def unit(name, line=1):
-    return f"UnitTests.S/{name}/A.swift:{line}:1"
-
-
-class Runner(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory(dir="/var/tmp")
-        self.addCleanup(folder.cleanup)
-        self.root = Path(folder.name)
-        shutil.copytree(HERE.parents[1] / "tools/lib", self.root / "tools/lib")
-        for name in ("swift", "test", "debug-flags.txt"):
-            shutil.copy(HERE.parents[1] / "tools" / name, self.root / "tools")
-        self.program(".build/debug/phiPackageTests.xctest", f'exec "{sys.executable}" "{HERE}/fake_tests.py" "$@"')
-        for name in (".build/debug/phi", ".venv/bin/python", "bin/swift", *(f"tools/{name}" for name in ("outside", "compat", "commands", "pages", "setup"))):
-            self.program(name, "echo one")
-
-    def program(self, name, line):
-        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / name).write_text(f"#!/bin/sh\n{line}\n")
-        (self.root / name).chmod(0o755)
-
-    def start(self, tests, *options):
-        environment = os.environ | {"FAKE_TESTS": json.dumps(tests), "FAKE_FOLDER": str(self.root), "PATH": f"{self.root}/bin:{os.environ['PATH']}"}
-        return subprocess.Popen([self.root / "tools/test", *options], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-
-    def output(self, status, tests, *options):
-        with self.start(tests, *options) as runner:
-            output = runner.communicate()[0]
-        self.assertEqual(runner.returncode, status, output)
-        return output
-
-    def ran(self):
-        return sorted((self.root / "ran").read_text().splitlines())
-
-    def log(self, output):
-        return Path(output.splitlines()[-2].removeprefix("Log: ")).read_text()
-
-    def last_line(self, status, tests, *options):
-        return self.output(status, tests, *options).splitlines()[-1]
-
-    def write(self, name, text=""):
-        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / name).write_text(text)
-
-    def python_tests(self, *bodies):
-        self.program(".venv/bin/python", f'exec "{sys.executable}" "$@"')
-        tests = "".join(f"def test_{number}(): {body}\n" for number, body in enumerate(bodies))
-        self.write("Tests/Clients/Python/test_a.py", f"import os, pytest\n{tests}")
-
+class Runner(RunnerCase):
     def expect_no_child(self):
         self.assertFalse(Path("/proc", (self.root / "child").read_text()).exists())
 
@@ -88,14 +46,8 @@ class Runner(unittest.TestCase):
             self.assertIn(f"{name} begins\n{name} ends\n", self.log(output))
 
     def test_one_lane_runs_one_job_at_a_time(self):
-        output = self.output(0, ["ATests.S/a/A.swift:1:1", "BTests.S/b/A.swift:1:1"], "--computing", "1")
+        output = self.output(0, ["ATests.S/a/A.swift:1:1", "BTests.S/b/A.swift:1:1"], "--waiting", "1")
         self.assertLess(self.log(output).index("passed: ATests"), self.log(output).index("started: BTests"))
-
-    def test_the_tests_that_compile_end_before_all_others_start(self):
-        self.assertTrue((HERE.parent / "Base/ZeroMQTests/OwnershipTests.swift").exists(), "update COMPILING_TESTS in tools/test")
-        log = self.log(self.output(0, ["ZeroMQTests.S/a/A.swift:1:1", "ZeroMQTests.S/b/OwnershipTests.swift:1:1", unit("c")]))
-        early, _, late = log.partition("passed: ZeroMQTests/OwnershipTests.swift")
-        self.assertEqual((early.count("started: "), late.count("started: ")), (2, 2), log)
 
     def test_a_test_that_does_not_pass_exactly_once_fails_the_run(self):
         for name, finding in [("fails", "1 is not 2"), ("vanishes", "ran 0 times"), ("repeats", "ran 2 times"), ("crashes", "began, and did not end")]:
@@ -107,7 +59,16 @@ class Runner(unittest.TestCase):
         self.assertIn("A timeout is too long.", self.log(output))
 
     def test_a_job_that_hangs_is_ended_and_named(self):
-        self.assertIn("FAILED at its time limit: UnitTests", self.output(1, [unit("hangs")], "--limit", "1"))
+        self.assertIn("FAILED after 1 s without progress: UnitTests", self.output(1, [unit("hangs")], "--idle-limit", "1"))
+        self.assertIn("FAILED after 1 s of processor time: UnitTests", self.output(1, [unit("spins")], "--processor-limit", "1"))
+
+    def test_late_delays_only_detectors(self):
+        self.write("wait.c", WAITING_PROGRAM)
+        subprocess.run(["clang", "-rdynamic", "-o", self.root / ".build/debug/phi", self.root / "wait.c"], check=True)
+        delays = "int(__import__('subprocess').check_output([os.environ['PHI_PROGRAM'], '{}']))".format
+        self.python_tests(f"assert 20 < {delays('detect')} < 80", f"assert {delays('beat')} == 0")
+        self.assertEqual(self.last_line(0, [], "--late", "--filter", "^Python/"), "2 passed, 0 failed, 0 skipped")
+        self.assertEqual(self.last_line(1, [], "--filter", "^Python/"), "1 passed, 1 failed, 0 skipped")
 
     def test_a_failing_tool_fails_the_run(self):
         self.program("tools/outside", "echo it broke; exit 1")
@@ -123,7 +84,7 @@ class Runner(unittest.TestCase):
         self.program("bin/swift", "echo 'A.swift:1:2: warning: unused'; seq 1000")
         output = self.output(0, [unit("passes", line) for line in range(200)])
         self.assertLess(len(output.splitlines()), 15, output)
-        for part in ("UnitTests", "setup: missing: a", "warning: unused"):
+        for part in ("passed: UnitTests", "setup: missing: a", "warning: unused"):
             self.assertEqual(output.count(part), 1, output)
         self.assertEqual(self.log(output).count("passes ends"), 200)
         self.assertEqual(self.log(output).count("\n1000\n"), 2)
@@ -167,7 +128,7 @@ class Runner(unittest.TestCase):
         self.assertNotIn("FAILED", output)
 
     def test_the_build_shows_its_progress(self):
-        with (self.root / "tools/lib/jobs.py").open("a") as file:
+        with (self.root / "tools/lib/runner/jobs.py").open("a") as file:
             file.write("PROGRESS_INTERVAL = 0.1\n")
         self.program("bin/swift", "printf '[1/2] Compiling A\\nremark: no news\\n'; exec sleep 60")
         with self.start([]) as runner:

@@ -15,16 +15,17 @@ def script_seeds(script, *options):
     return set(subprocess.check_output([sys.executable, "-c", code, ROOT / script, "--phi=phi", *options], cwd=ROOT / "tools/lib", text=True).split())
 
 
-def soak(*arguments):
-    """The output of a copy of tools/soak. The tools that it calls only print their arguments."""
+def soak(*arguments, stream="stdout"):
+    """The output of a copy of tools/soak. The tools that it calls only print their arguments, and their variables on standard error."""
     with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
         Path(folder, "tools").mkdir()
         shutil.copy(ROOT / "tools/soak", Path(folder, "tools"))
         Path(folder, "Tests").symlink_to(ROOT / "Tests")
         for name in ("test", "setup", "swift", "fuzz", "verdicts"):
-            Path(folder, "tools", name).write_text('#!/bin/sh\necho "$@"\n')
+            Path(folder, "tools", name).write_text('#!/bin/sh\necho "${TESTS_JUDGE_REAL_TIME:+timed}${PHI_FULL_COUNTS:+counted}" >&2\necho "$@"\n')
             Path(folder, "tools", name).chmod(0o755)
-        return subprocess.check_output([f"{folder}/tools/soak", *arguments], env={"PATH": f"{folder}/tools:/usr/bin:/bin"}, text=True)
+        environment = {"PATH": f"{folder}/tools:/usr/bin:/bin"}
+        return getattr(subprocess.run([f"{folder}/tools/soak", *arguments], env=environment, capture_output=True, text=True, check=True), stream)
 
 
 class Soaks(unittest.TestCase):
@@ -47,9 +48,15 @@ class Soaks(unittest.TestCase):
         for name in ("packages", "fuzz", "kills"):
             self.assertIn("--no-parallel", soak(name, "--short"))
 
+    def test_soaks_take_what_ci_leaves_out(self):
+        self.assertEqual(soak("counts", "--filter", "A"), "--all --filter A\n")
+        self.assertEqual(soak("counts", stream="stderr"), "counted\n")
+        for arguments in (["timing"], ["kills"], ["kills", "--short"]):
+            self.assertEqual(soak(*arguments, stream="stderr"), "timed\n")
+
     def test_each_soak_selects_its_tests(self):
         names = {line.split()[0] for line in soak("--list").splitlines()}
-        for name in names - {"machine", "newest", "packages", "fuzz", "workflows"}:
+        for name in names - {"machine", "newest", "packages", "fuzz", "workflows", "counts", "timing"}:
             self.assertRegex(soak(name, "--short"), r"--filter \w+\.swift")
         self.assertIn("InstallationTests.swift", soak("twins"))
         self.assertIn("ColdStartTests.swift", soak("cold-start", "--short"))

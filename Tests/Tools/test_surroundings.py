@@ -38,7 +38,7 @@ class Surroundings(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
         shutil.copytree(ROOT / "tools/lib", self.root / "tools/lib")
-        for name in ("test", "debug-flags.txt"):
+        for name in ("test", "debug-flags.txt", "budgets.txt"):
             shutil.copy(ROOT / "tools" / name, self.root / "tools")
         executable = self.root / ".build/debug/phiPackageTests.xctest"
         executable.parent.mkdir(parents=True)
@@ -61,7 +61,7 @@ class Surroundings(unittest.TestCase):
         """The folder `etc` stands in for /etc/phi."""
         (self.root / "etc").mkdir()
         (self.root / "etc/invitation").touch()
-        with (self.root / "tools/lib/surroundings.py").open("a") as file:
+        with (self.root / "tools/lib/runner/surroundings.py").open("a") as file:
             file.write(f"MACHINE_INVITATION = Path('{self.root}/etc/invitation')\n{more_code}\n")
 
     def test_a_job_has_default_signals(self) -> None:

@@ -2,7 +2,7 @@
 import os
 from pathlib import Path
 
-from jobs import CLONE_NEWNS, LIBC, MS_PRIVATE, MS_REC, Log
+from .jobs import CLONE_NEWNS, LIBC, MS_PRIVATE, MS_REC, Log
 
 CLONE_NEWUSER = 0x10000000
 MACHINE_INVITATION = Path("/etc/phi/invitation")

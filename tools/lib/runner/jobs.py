@@ -14,6 +14,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from .limits import Activity, Limits, Processes
+
 LIBC = ctypes.CDLL(None)
 PR_SET_CHILD_SUBREAPER = 36
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
@@ -22,6 +24,7 @@ SIOCSIFFLAGS, IFF_UP = 0x8914, 0x1
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 KEPT_LOGS = 10
 PROGRESS_INTERVAL = 10  # s, at the start of a job
+LOOK_INTERVAL = 1  # s between two looks at the running jobs
 
 
 class Kind(enum.Enum):
@@ -49,6 +52,7 @@ class Outcome:
     start: float  # s since the lanes were created
     seconds: float
     processor_seconds: float  # also of the processes that it waited for
+    busy_share: float  # of its time, in which it wanted the processor
     output: str  # empty if it was shown while the job ran
 
 
@@ -103,9 +107,11 @@ def reset_signals() -> None:
 class Started:
     """A job that runs."""
 
-    def __init__(self, job: Job, output: Path | None, limit: int, is_alone: bool) -> None:
-        self.job, self.output, self.limit, self.time = job, output, limit, time.monotonic()
+    def __init__(self, job: Job, output: Path | None, is_alone: bool) -> None:
+        self.job, self.output, self.time = job, output, time.monotonic()
         self.is_alone = is_alone
+        self.activity = Activity()
+        self.exceeded_limit: str | None = None
         self.progress_due = self.time + PROGRESS_INTERVAL
         with output.open("wb") if output else contextlib.nullcontext() as file:
             self.process = subprocess.Popen(
@@ -118,7 +124,17 @@ class Started:
             isolate()
         if not self.is_alone:
             set_priority(self.job.kind)
-        signal.alarm(self.limit)  # it outlasts exec, and ends the program
+
+    def look(self, processes: Processes, limits: Limits) -> None:
+        """Ends the job, with all that it has started, if it has exceeded a limit."""
+        process = self.process.pid
+        output_bytes = self.output.stat().st_size if self.output else 0
+        self.activity.add_look(LOOK_INTERVAL, processes.wants_processor(process), processes.processor_seconds(process), output_bytes)
+        self.exceeded_limit = self.exceeded_limit or self.activity.exceeded(limits)
+        if self.exceeded_limit:
+            for member in processes.family(process):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(member, signal.SIGKILL)
 
     def text(self) -> str:
         return self.output.read_text(errors="replace") if self.output else ""
@@ -136,16 +152,14 @@ class Started:
 class Lanes:
     """Runs some jobs of each kind at a time. Use it within `no_process_left`."""
 
-    def __init__(self, counts: Mapping[Kind, int], log: Log, limit: int = 0, is_live: bool = False) -> None:
-        """A job is ended after `limit` seconds; with 0, never.
-
-        Live jobs run one at a time, and print directly instead of into the log.
-        """
+    def __init__(self, counts: Mapping[Kind, int], log: Log, limits: Limits | None = None, is_live: bool = False) -> None:
+        """Live jobs run one at a time, and print directly instead of into the log."""
         self.counts = counts
         self.log = log
-        self.limit = limit
+        self.limits = limits
         self.is_live = is_live
         self.start = time.monotonic()
+        self.look_due = self.start + LOOK_INTERVAL
 
     def say(self, text: str, is_shown: bool = True) -> None:
         self.log.write(f"[{time.monotonic() - self.start:6.0f} s] {text}", is_shown)
@@ -155,13 +169,21 @@ class Lanes:
             return not running
         return sum(other.job.kind is job.kind for other in running) < self.counts[job.kind]
 
-    def show_progress(self, running: Collection[Started]) -> None:
-        """Returns when a process has ended, or at once if no job shows its progress."""
-        while any(started.job.shows_progress for started in running) and not os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT):
-            time.sleep(0.05)
+    def watch(self, running: Collection[Started]) -> None:
+        """Shows the progress of jobs, and applies the limits. Returns when a process has ended."""
+        while True:
+            now = time.monotonic()
+            if self.limits and now >= self.look_due:
+                self.look_due = now + LOOK_INTERVAL
+                processes = Processes()
+                for started in running:
+                    started.look(processes, self.limits)
             for started in running:
-                if line := started.progress(time.monotonic()):
+                if line := started.progress(now):
                     self.say(line)
+            if os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT):
+                return
+            time.sleep(0.02)
 
     def run(self, jobs: Sequence[Job]) -> Iterator[Outcome]:
         """Starts the jobs in their order, and yields each when it ends."""
@@ -175,9 +197,9 @@ class Lanes:
                             queue.remove((number, job))
                             self.say(f"started: {job.name}", is_shown=self.is_live or job.shows_progress)
                             output = None if self.is_live else Path(folder, str(number))
-                            started = Started(job, output, self.limit, is_alone=self.is_live or len(jobs) == 1)
+                            started = Started(job, output, is_alone=self.is_live or len(jobs) == 1)
                             running[started.process.pid] = started
-                    self.show_progress(running.values())
+                    self.watch(running.values())
                     # Also the orphans of jobs: tests wait until a process is gone.
                     process, status, usage = os.wait4(-1, 0)
                     if process in running:
@@ -192,19 +214,15 @@ class Lanes:
         started.process.returncode = status
         if status in started.job.harmless_statuses:
             status = 0
-        outcome = Outcome(started.job, status, started.time - self.start, time.monotonic() - started.time, processor_seconds, started.text())
-        result = {0: "passed", -signal.SIGALRM: "FAILED at its time limit"}.get(status, f"FAILED with status {status}")
+        seconds = time.monotonic() - started.time
+        # A short job may have had no look.
+        busy_share = min(1, max(started.activity.busy_share, processor_seconds / seconds))
+        outcome = Outcome(started.job, status, started.time - self.start, seconds, processor_seconds, busy_share, started.text())
+        result = f"FAILED {started.exceeded_limit or f'with status {status}'}" if status else "passed"
         self.say(f"{result}: {outcome.job.name}, {outcome.seconds:.0f} s, {processor_seconds:.0f} s of processor time")
         if outcome.output:
             self.log.write(outcome.output.rstrip(), is_shown=status != 0)
         return outcome
-
-
-def children() -> Iterator[int]:
-    for path in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):
-            if int((path / "stat").read_bytes().rpartition(b")")[2].split()[1]) == os.getpid():
-                yield int(path.name)
 
 
 @contextlib.contextmanager
@@ -220,7 +238,7 @@ def no_process_left() -> Iterator[None]:
         yield
     finally:
         blocked = signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
-        while left := list(children()):
+        while left := Processes().children[os.getpid()]:
             for process in left:
                 os.kill(process, signal.SIGKILL)
             for process in left:
