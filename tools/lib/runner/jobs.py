@@ -51,7 +51,7 @@ class Outcome:
     status: int
     start: float  # s since the lanes were created
     seconds: float
-    processor_seconds: float  # also of the processes that it waited for
+    processor_seconds: float  # also of the processes that it has started
     busy_share: float  # of its time, in which it wanted the processor
     output: str  # empty if it was shown while the job ran
 
@@ -215,6 +215,8 @@ class Lanes:
         if status in started.job.harmless_statuses:
             status = 0
         seconds = time.monotonic() - started.time
+        # No one waits for the processes that end with their namespace, so only the looks have seen their time.
+        processor_seconds = max(processor_seconds, started.activity.processor_seconds)
         # A short job may have had no look.
         busy_share = min(1, max(started.activity.busy_share, processor_seconds / seconds))
         outcome = Outcome(started.job, status, started.time - self.start, seconds, processor_seconds, busy_share, started.text())

@@ -64,7 +64,7 @@ class Activity:
     def add_look(self, interval: float, wants_processor: bool, processor_seconds: float, output_bytes: int) -> None:
         self.looks += 1
         self.busy_looks += wants_processor
-        self.processor_seconds = processor_seconds
+        self.processor_seconds = max(self.processor_seconds, processor_seconds)
         if output_bytes > self.output_bytes:
             self.output_bytes = output_bytes
             self.idle_seconds = 0
