@@ -16,12 +16,12 @@ package enum Soak: String, CaseIterable, Sendable {
     case counts  // runs all tests with their full counts of seeds, of which CI takes a few; it has no short form
     case failover  // resets connections of living nodes, and kills balanced backends: 4 and 1, or 200 and 25 times
     case faults  // simulates random mixtures of all faults: the same 400 each time, or 20,000 new ones
-    case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
+    case fleet  // kills, cuts, and stops etcd and three detectors that share 60 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
     case fuzz  // gives each parser mutated inputs: 200 to 2,000, or ten million that coverage guides (see tools/fuzz)
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
-    case handshakes  // attacks each port with valid and invalid keys, 2,000 or 100,000 times; in full also their cost
+    case handshakes  // attacks each port with valid and invalid keys, 400 or 100,000 times; in full also their cost
     case hooks  // stops and kills a watcher that runs commands for 60 or 1,000 suspicions: 10 or 100 times each
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
@@ -34,7 +34,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case packages  // tries the Debian packages and the wheel; in full in new systems, and also the container image
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
-    case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
+    case probes  // probes 50 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case service  // simulates an hour in which each part may fail, and asks what a user would ask: 4 times, or 2,000
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
