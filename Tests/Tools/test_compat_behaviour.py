@@ -10,6 +10,7 @@ if not importlib.util.find_spec("zmq"):
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/lib"))
 from compatibility.behaviour import promises
 from compatibility.behaviour.of_leaders import REPORTED, RUNS, STOPPED
+from compatibility.facts import IN_REAL_TIME
 from compatibility.release import Interfaces
 from compatibility.scripts import Outcome
 from harness import Failure
@@ -83,6 +84,12 @@ class SealedRelease(unittest.TestCase):
 
     def test_a_scene_that_stops_is_a_finding_even_if_its_facts_agree(self):
         scene = SCENES["absence"]
-        self.assertEqual(promises.compare(scene, Outcome({KEY: RUNS}), self.release), [])
-        (finding,) = promises.compare(scene, Outcome({KEY: RUNS}, "waited in vain"), self.release)
+        self.assertEqual(promises.compare(scene, Outcome({KEY: RUNS}), self.release, is_timed=False), [])
+        (finding,) = promises.compare(scene, Outcome({KEY: RUNS}, "waited in vain"), self.release, is_timed=False)
         self.assertIn("waited in vain", finding.problem)
+
+    def test_a_fact_in_real_time_counts_only_in_a_timed_run(self):
+        self.release.write({"behaviour/twins": {KEY: RUNS, (f"section{IN_REAL_TIME}", "timed thing"): STOPPED}})
+        for is_timed, things in ((False, ["thing"]), (True, ["thing", "timed thing"])):
+            findings = promises.compare(SCENES["twins"], Outcome({}), self.release, is_timed)
+            self.assertEqual([finding.thing for finding in findings], things)

@@ -18,7 +18,16 @@ from .behaviour import promises
 from .build import Build
 from .facts import CHECK, Facts, Finding, broken
 from .release import Interfaces, Release
-from .scripts import SCENES, SLOW, SURPRISES, Script, play, side_by_side, snapshot_of
+from .scripts import (
+    SCENES,
+    SLOW,
+    SURPRISES,
+    Outcome,
+    Script,
+    play,
+    side_by_side,
+    snapshot_of,
+)
 from .upgrades import killed_starts
 
 Job = Callable[[], list[Finding]]
@@ -27,7 +36,11 @@ READ = "Keep reading what the release stored: a layout that changes needs the ne
 
 
 def check_commands(build: Build, release: Interfaces) -> list[Finding]:
-    return list(broken(release.version, release.promises("commands"), commands.observe(build), KEEP, commands.keeps))
+    return compare_commands(release, commands.observe(build))
+
+
+def compare_commands(release: Interfaces, present: Facts) -> list[Finding]:
+    return list(broken(release.version, release.promises("commands"), present, KEEP, commands.keeps))
 
 
 def check_configuration(build: Build, release: Interfaces) -> list[Finding]:
@@ -52,7 +65,10 @@ def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
 
 
 def check_scene(build: Build, release: Interfaces, scene: Script) -> list[Finding]:
-    outcome = play(build, scene)
+    return compare_scene(release, scene, play(build, scene))
+
+
+def compare_scene(release: Interfaces, scene: Script, outcome: Outcome) -> list[Finding]:
     if outcome.failure:
         return [stopped(release.version, f"the script {scene.__name__}", outcome.failure)]
     findings = list(broken(release.version, release.promises(snapshot_of(scene)), outcome.facts, KEEP, shapes.keeps))

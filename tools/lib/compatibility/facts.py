@@ -9,6 +9,8 @@ Facts = dict[tuple[str, str], str]
 Rule = Callable[[str, str], bool]
 # The section of the findings about a check that could not be made.
 CHECK = "check"
+# It ends the sections whose facts depend on the speed of the machine.
+IN_REAL_TIME = " in real time"
 
 
 @dataclass(frozen=True, order=True)

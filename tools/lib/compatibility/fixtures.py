@@ -25,7 +25,9 @@ from .scenes.of_senders import behind_relay
 from .scenes.of_sharing import share
 from .stage import Process, Stage
 from .upgrades import (
+    stored_absences,
     stored_access,
+    stored_addresses,
     stored_alerts,
     stored_causes,
     stored_claims,
@@ -425,6 +427,89 @@ def shared_relay(stage: Stage, target: Path) -> None:
     pack_values(stage, server, target)
 
 
+def ended_claims(stage: Stage, target: Path) -> None:
+    stored_claims.end_claim(stage)
+    pack(stage.folder / "values", target / "values")
+
+
+def stops(stage: Stage, target: Path) -> None:
+    """The backup of the same detector becomes the fixture `stops-backup`."""
+    preset_scope(stage)
+    detector = configured(stage, stored_absences.STOPS, "--state state")
+    stored_absences.cause_stops(detector)
+    stage.run(f"backup backup {detector.asking}")
+    detector.program.stop()
+    pack(stage.folder / "state", target)
+    pack(stage.folder / "backup", target.with_name("stops-backup"))
+
+
+def shared_stops(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    server = Etcd(stage)
+    detector = joined(configured(stage, stored_absences.STOPS, f"--state state {server.as_member}"))
+    stored_absences.cause_stops(detector)
+    detector.kill()
+    pack_values(stage, server, target)
+
+
+def loops(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_absences.run_loops(stage)
+    for name in ("state", "incidents"):
+        pack(stage.folder / name, target / name)
+
+
+def restarts(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_absences.run_restarts(stage)
+    pack(stage.folder / "state", target)
+
+
+def displaced(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_absences.run_displaced(stage)
+    for name in ("state", "recording"):
+        pack(stage.folder / name, target / name)
+
+
+def away(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    detector = configured(stage, stored_absences.paused_settings("db"), "--state state")
+    stored_absences.cause_absences(detector, pause_seconds=YEAR)
+    pack_first_event(detector, target)
+    detector.program.stop()
+    pack(stage.folder / "state", target / "state")
+
+
+def shared_away(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    server = Etcd(stage)
+    detector = joined(configured(stage, stored_absences.paused_settings("db"), f"--state state {server.as_member}"))
+    stored_absences.cause_absences(detector, pause_seconds=YEAR)
+    pack_first_event(detector, target)
+    detector.kill()
+    pack_values(stage, server, target)
+
+
+def same_addresses(stage: Stage, target: Path) -> None:
+    address = invitations.free_address()
+    stored_addresses.open_alerts(stage, address)
+    for file in stage.folder.glob("state-home/phi/*/scope"):
+        file.unlink()  # it has the name of this machine, and the settings state another scope
+    (stage.folder / "address").write_text(address)
+    for name in ("state-home", "address"):
+        pack(stage.folder / name, target / name)
+
+
+def key_backup(stage: Stage, target: Path) -> None:
+    """Of a detector that has a key, and no `listen`."""
+    preset_scope(stage)
+    stage.run("keygen --init keys")
+    detector = StagedDetector(stage, "detect --key keys/detector.key --roles keys/roles --state state")
+    stage.run(f"backup backup {detector.asking}", PHI_KEY="keys/operator.key", PHI_SERVER_KEY="keys/detector.pub")
+    pack(stage.folder / "backup", target / "backup")
+
+
 def members(stage: Stage, target: Path) -> None:
     """The addresses that a gossip agent has saved of another one."""
     # A later run calls the saved address. No other test listens on that host.
@@ -472,6 +557,8 @@ MAKERS: dict[str, Callable[[Stage, Path], None]] = {
     "named-claims": claims, "heard-again": heard_again, "proxy": proxy,
     "url-names": url_names, "shared-names": shared_names,
     "waits": waits, "shared-waits": shared_waits, "shared-relay": shared_relay,
+    "ended-claims": ended_claims, "stops": stops, "shared-stops": shared_stops, "loops": loops, "restarts": restarts,
+    "displaced": displaced, "away": away, "shared-away": shared_away, "same-addresses": same_addresses, "key-backup": key_backup,
 }
 
 

@@ -14,7 +14,7 @@ from harness import Failure
 
 from .build import Build
 from .facts import Facts, Finding, broken
-from .peers import Node, StagedDetector, teach
+from .peers import Node, StagedDetector, introduce
 from .stage import Stage
 
 NUMBER = "its number"
@@ -38,7 +38,7 @@ def numbers(build: Build) -> dict[str, int]:
     """Of the files that a detector writes."""
     with Stage(build) as stage:
         detector = StagedDetector(stage, "detect --state state --record recording")
-        teach(detector, 3, Node("lab/up", detector))
+        introduce(detector, Node("lab/up", detector))
         detector.program.stop()
         try:
             with contextlib.closing(sqlite3.connect(stage.folder / "state/phi.sqlite")) as database:

@@ -7,17 +7,19 @@ import json
 import shlex
 import struct
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import zmq
-from harness import Detector, Failure, until
+from harness import MAX_WAIT, Detector, Failure, until
 
 from . import shapes
 from .stage import PATIENCE, Stage
 
 GOODBYE, LONG, FAILURE, REASON = 1, 2, 4, 8
 INTERVAL = 0.05  # s
+# The kind of the incidents about the detector itself.
+BLIND = "blind"
 NUMBERS = itertools.count()
 
 
@@ -29,14 +31,15 @@ def connect(stage: Stage, kind: int, endpoint: str) -> "zmq.Socket[bytes]":
 
 
 class StagedDetector(Detector):
-    """The stage notes what it answers. The same `name` gives the same socket files, unless `heartbeats` names another endpoint."""
+    """The stage notes what it answers. The same `name` gives the same socket files, unless `heartbeats` or `sockets` name other endpoints."""
 
     def __init__(
             self, stage: Stage, command: str, name: str = "detector", serves: bool = False, launcher: Sequence[object] = (),
-            heartbeats: str = "") -> None:
+            heartbeats: str = "", sockets: Mapping[str, str] | None = None) -> None:
         self.stage = stage
         subcommand, *options = shlex.split(command)
         endpoints = {"http": "127.0.0.1:*"} if serves else {}
+        endpoints.update(sockets or {})
         if heartbeats:
             endpoints["heartbeats"] = heartbeats
         super().__init__(stage.workspace, *options, "--log=json", command=subcommand, name=name, launcher=launcher, endpoints=endpoints)
@@ -61,19 +64,36 @@ class StagedDetector(Detector):
     def see(self, do: str, variant: str = "", **fields: object) -> Any:
         return self.stage.see(f"request {do} {variant}".strip(), self.ask(do, **fields))
 
-    def logged(self, **wanted: object) -> Any:
-        """Waits for an event of the log."""
-        return until(f"an event with {wanted}", lambda: next(
-            (event for event in self.ask("events")["events"] if shapes.has(event, wanted)), None))
+    def logged(self, after: int | None = None, **wanted: object) -> Any:
+        """Waits for an event of the log, with a sequence above `after`. Each try asks only for the events that are new."""
+        since = {} if after is None else {"since": after}
+
+        def search() -> Any:
+            answer = self.ask("events", **since)
+            since["since"] = answer["through"]
+            return next((event for event in answer["events"] if shapes.has(event, wanted)), None)
+        return until(f"an event with {wanted}", search)
+
+    def incidents(self, *states: str) -> list[Any]:
+        """Leaves out the incidents about the detector itself, which a busy machine can cause."""
+        answer = self.ask("incidents")
+        return [incident for state in states for incident in answer[state] if incident["kind"] != BLIND]
 
     @contextlib.contextmanager
     def http(self, path: str, body: object = None, **headers: str) -> Iterator[http.client.HTTPResponse]:
-        """GET, or POST if there is a body. Bytes are sent as they are, and any other body as JSON."""
+        """GET, or POST if there is a body. Bytes are sent as they are, and any other body as JSON.
+
+        The status 503 says that the detector was too slow to answer, so the request waits for another status.
+        """
         content = body if body is None or isinstance(body, bytes) else json.dumps(body)
         address = self.at["http"].removeprefix("http://").rstrip("/")
         with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
-            connection.request("GET" if body is None else "POST", path, content, headers)
-            with connection.getresponse() as response:
+            def answer() -> http.client.HTTPResponse | None:
+                connection.close()
+                connection.request("GET" if body is None else "POST", path, content, headers)
+                response = connection.getresponse()
+                return None if response.status == 503 else response
+            with until(f"an answer to {path}", answer) as response:
                 yield response
 
 
@@ -109,6 +129,11 @@ class Node:
         for socket in self.sockets:
             socket.send(frame)
 
+    def stop(self) -> None:
+        """Says goodbye as after SIGTERM."""
+        self.send(LONG | REASON, step=0, labels=b'{"reason":"it was stopped","stopped":"true"}')
+        self.send(LONG | GOODBYE)
+
     def leave(self, back_within: int) -> None:
         """Says goodbye, and announces a return within so many seconds."""
         reason = {"reason": "it restarts", "back_within": str(back_within)}
@@ -117,13 +142,34 @@ class Node:
 
 
 def teach(detector: StagedDetector, samples: int, *nodes: Node) -> None:
-    """Sends heartbeats until the detector has learned so many gaps of each node."""
-    def step() -> bool:
+    """Sends heartbeats until the detector has learned so many gaps of each node. `until` would not keep their announced pace."""
+    end = time.monotonic() + MAX_WAIT
+    missing = samples + 1
+    while missing > 0:
+        if time.monotonic() > end:
+            raise Failure(f"waited in vain for {samples} gaps of {nodes[0].name}")
+        for _ in range(missing):
+            for node in nodes:
+                node.send()
+            time.sleep(INTERVAL)
+        known = {f"{node.get('group')}/{node.get('node')}": node["samples"] for node in detector.ask("nodes")["nodes"]}
+        missing = samples - min(known.get(node.name, -1) for node in nodes)
+
+
+def introduce(detector: StagedDetector, *nodes: Node) -> None:
+    """Sends ten heartbeats, and waits until the detector has read them. That makes a new node trusted.
+
+    Unlike `teach`, it needs no learned gap. A detector learns none while it wakes late.
+    """
+    for _ in range(10):
         for node in nodes:
             node.send()
-        known = {f"{node.get('group')}/{node.get('node')}": node["samples"] for node in detector.ask("nodes")["nodes"]}
-        return all(known.get(node.name, -1) >= samples for node in nodes)
-    until(f"{samples} gaps of {nodes[0].name}", step)
+        time.sleep(INTERVAL)
+
+    def are_read() -> bool:
+        known = {f"{node.get('group')}/{node.get('node')}": node.get("sequence") for node in detector.ask("nodes")["nodes"]}
+        return all(known.get(node.name) == node.sequence for node in nodes)
+    until(f"the heartbeats of {nodes[0].name}", are_read)
 
 
 class Feed:

@@ -13,6 +13,8 @@ OPTION, KEY, METRIC, ROUTE = "retention", "mistake_rate_per_second", "phi_holds"
 VARIABLE = "PHI_ROLES"
 # It lacks these too, which the manual does not show.
 HIDDEN_COMMAND, UNDOCUMENTED_KEY = "guard-job", "undefined_deadlines"
+# What it puts before these names in its output.
+REMOVED = "removed-"
 
 
 def proxy(address: str) -> str:
@@ -58,7 +60,7 @@ def main(command: list[str]) -> int:
     if "--http=127.0.0.1:*" in command:
         return detect(command)
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
-    print(re.sub(f'"({OPTION}|{KEY}|{HIDDEN_COMMAND}|{UNDOCUMENTED_KEY})"', '"removed"', done.stdout), end="")
+    print(re.sub(f'"({OPTION}|{KEY}|{HIDDEN_COMMAND}|{UNDOCUMENTED_KEY})"', rf'"{REMOVED}\1"', done.stdout), end="")
     return done.returncode
 
 

@@ -6,6 +6,7 @@ import time
 from datetime import datetime
 from typing import Any
 
+from .peers import BLIND
 from .stage import Stage
 
 KINDS = ("alertmanager", "webhook", "slack", "ntfy", "pagerduty")
@@ -19,9 +20,12 @@ def is_opening(receiver: str, body: Any) -> bool:
 
 
 class Receivers:
-    """One web server for all kinds. The first part of a path names the kind."""
+    """One web server for all kinds. The first part of a path names the kind.
 
-    def __init__(self, stage: Stage, earlier: list[Request] | None = None) -> None:
+    The lists of open alerts leave out those about the detector itself, which a busy machine can cause.
+    """
+
+    def __init__(self, stage: Stage, earlier: list[Request] | None = None, address: tuple[str, int] = ("127.0.0.1", 0)) -> None:
         """`earlier` has the requests that the receivers got from another run.
 
         That run had another port, and a receiver with a new address gets the open alerts once more. So the webhook leaves out the first
@@ -47,11 +51,11 @@ class Receivers:
             def log_message(self, *_: object) -> None:
                 pass
 
-        server = stage.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        server = stage.enter_context(http.server.ThreadingHTTPServer(address, Handler))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         stage.callback(server.shutdown)
         self.requests = requests
-        self.url = f"http://127.0.0.1:{server.server_port}"
+        self.url = f"http://{address[0]}:{server.server_port}"
 
     def item(self, kind: str) -> dict[str, str]:
         """An item of `notify`."""
@@ -64,7 +68,8 @@ class Receivers:
     def open_at_pagerduty(self) -> list[str]:
         """The subjects of the open alerts. PagerDuty has one alert for each key."""
         last_events = {event["dedup_key"]: event for event in self.bodies("pagerduty")}
-        return sorted(event["payload"]["source"] for event in last_events.values() if event["event_action"] == "trigger")
+        payloads = [event["payload"] for event in last_events.values() if event["event_action"] == "trigger"]
+        return sorted(payload["source"] for payload in payloads if payload["class"] != BLIND)
 
     def open_at_alertmanager(self) -> list[str]:
         """The subjects of the alerts that no request has ended. Alertmanager has one alert for each set of labels."""
@@ -72,10 +77,11 @@ class Receivers:
         for request in list(self.requests):
             for alert in request["body"] if request["receiver"] == "alertmanager" else []:
                 end = datetime.fromisoformat(alert["endsAt"][:19] + "+00:00").timestamp()
-                subjects[json.dumps(alert["labels"], sort_keys=True)] = alert["labels"]["subject"] if end > request["at"] else None
+                is_open = end > request["at"] and alert["labels"]["kind"] != BLIND
+                subjects[json.dumps(alert["labels"], sort_keys=True)] = alert["labels"]["subject"] if is_open else None
         return sorted(subject for subject in subjects.values() if subject)
 
     def open_at_webhook(self) -> list[str]:
         """The ids of the incidents whose end has not arrived."""
-        last_events = {event["data"]["id"]: event for event in self.bodies("webhook")}
+        last_events = {event["data"]["id"]: event for event in self.bodies("webhook") if event["data"]["kind"] != BLIND}
         return sorted(name for name, event in last_events.items() if event["type"] != "incident.closed")

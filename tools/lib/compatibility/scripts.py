@@ -31,6 +31,7 @@ SCENES: tuple[Script, ...] = (
     of_files.comparisons, of_detector.holds, of_detector.requests, of_many.cluster, of_detector.web, of_detector.events, of_files.analyses,
     of_many.quorum, of_many.gossip, of_files.variables, of_incidents.incidents, of_incidents.messages, of_jobs.jobs, of_operators.statuses,
     of_jobs.runs, of_fleets.groups, of_fleets.members, of_fleets.selections, of_incidents.reminders, of_senders.senders,
+    of_fleets.absences,
 )
 # The parts that take minutes. They run only if they are named.
 SLOW = (of_files.synthetic.__name__, "killed-starts")
@@ -50,8 +51,8 @@ def snapshot_of(scene: Script) -> str:
     return f"scenes/{scene.__module__.rpartition('.')[2]}/{scene.__name__}"
 
 
-def play(build: Build, script: Script) -> Outcome:
-    with Stage(build) as stage:
+def play(build: Build, script: Script, is_timed: bool = False) -> Outcome:
+    with Stage(build, is_timed) as stage:
         try:
             script(stage)
         except SURPRISES as error:

@@ -10,6 +10,8 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
+from harness import JUDGES_REAL_TIME
+
 from . import (
     checking,
     commands,
@@ -23,10 +25,10 @@ from . import (
 from .behaviour import planted_phi as misbehaving_phi
 from .behaviour import promises
 from .build import Build
-from .facts import Finding
+from .facts import IN_REAL_TIME, Finding
 from .release import Interfaces, Release
 from .scenes import of_detector, of_files
-from .scripts import play, side_by_side
+from .scripts import Result, play, side_by_side
 
 LIBRARY = """
 public enum Verdict: Sendable { case trusted, suspected }
@@ -61,15 +63,6 @@ def copied(release: Release, folder: Path) -> Release:
 
 def interfaces(release: Release) -> Interfaces:
     return Interfaces(release.version, release.root)
-
-
-def option(build: Build, release: Release, folder: Path) -> Planted:
-    return {"a removed documented option": f"phi detect: --{planted_phi.OPTION}"}, checking.check_commands(wrapped(build, folder), interfaces(release))
-
-
-def key(build: Build, release: Release, folder: Path) -> Planted:
-    findings = checking.check_scene(wrapped(build, folder), interfaces(release), of_files.analyses)
-    return {"a removed JSON key": f"phi replay --json: .{planted_phi.KEY}"}, findings
 
 
 def web(build: Build, release: Release, folder: Path) -> Planted:
@@ -159,40 +152,43 @@ def variable(build: Build, release: Release, folder: Path) -> Planted:
 
 
 def behaviour(build: Build, release: Release, folder: Path) -> Planted:
-    scenes = [scene for scene in promises.SCENES if scene.name in ("timeouts", "one-node", "twins")]
-    findings = promises.check(wrapped(build, folder, misbehaving_phi.__file__), interfaces(release), scenes, attempts=1)
     names = {
         "a later suspicion": "timeouts, silence after 1000 heartbeats: timeout of the level suspect",
-        "another event for a kill": "one-node, kill: cause",
-        "a job that runs twice": "twins, beside the first process: job of the second process"}
-    return names, findings
+        "a job that runs twice": "twins, after the end of the first process: token"}
+    if JUDGES_REAL_TIME:
+        names["a job that starts too early"] = f"twins, beside the first process{IN_REAL_TIME}: job of the second process"
+        names["another event for a kill"] = f"one-node, kill{IN_REAL_TIME}: cause"
+    scenes = [scene for scene in promises.SCENES if any(name.startswith(f"{scene.name},") for name in names.values())]
+    return names, promises.check(wrapped(build, folder, misbehaving_phi.__file__), interfaces(release), scenes)
 
 
-def undocumented(build: Build, release: Release) -> int:
-    """The converse: the planted program also lacks names that the manual does not show. Returns the number of wrong outcomes."""
-    with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
-        planted = wrapped(build, Path(folder))
-        before, after = (commands.observe(each) | play(each, of_files.analyses).facts for each in (build, planted))
-        findings = checking.check_commands(planted, interfaces(release)) + checking.check_scene(planted, interfaces(release), of_files.analyses)
+def removed_names(build: Build, release: Release, folder: Path) -> tuple[Planted, int]:
+    """The planted program also lacks names that the manual does not show. The number counts the wrong outcomes for those."""
+    planted = wrapped(build, folder)
+    described = commands.observe(planted)
+    outcome = play(planted, of_files.analyses)
+    findings = checking.compare_commands(interfaces(release), described) + checking.compare_scene(interfaces(release), of_files.analyses, outcome)
     wrong = 0
     for name in (planted_phi.HIDDEN_COMMAND, planted_phi.UNDOCUMENTED_KEY):
-        is_removed = any(name in " ".join(key) for key in before.keys() - after.keys())
+        is_removed = any(planted_phi.REMOVED + name in " ".join(key) for key in described | outcome.facts)
         reported = [str(finding) for finding in findings if name in finding.name]
         if is_removed and not reported:
             print(f"accepted the removal of the undocumented name {name}")
         else:
             print(f"NOT ACCEPTED: {reported}" if is_removed else f"NOT PLANTED: the program has no {name}")
             wrong += 1
-    return wrong
+    names = {
+        "a removed documented option": f"phi detect: --{planted_phi.OPTION}", "a removed JSON key": f"phi replay --json: .{planted_phi.KEY}"}
+    return (names, findings), wrong
 
 
 def run(build: Build, release: Release) -> int:
-    def plant(planter: Callable[[Build, Release, Path], Planted]) -> Planted:
+    def plant(planter: Callable[[Build, Release, Path], Result]) -> Result:
         with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
             return planter(build, release, Path(folder))
-    missed = undocumented(build, release)
-    planters = (behaviour, web, library, python, key, option, variable, word, state, recording, golden, unread)
-    for names, findings in side_by_side(partial(plant, planter) for planter in planters):
+    removed, missed = plant(removed_names)
+    planters = (behaviour, web, library, python, variable, word, state, recording, golden, unread)
+    for names, findings in [removed, *side_by_side(partial(plant, planter) for planter in planters)]:
         for planted, name in names.items():
             finding = next((finding for finding in findings if finding.name.endswith(name)), None)
             print(f"found {planted}: {finding}" if finding else f"NOT FOUND: {planted}; the findings are {list(map(str, findings[:3]))}")

@@ -40,10 +40,11 @@ class Process(Program):
 
 
 class Stage(contextlib.ExitStack[None]):
-    """Its programs end with it. `facts` has what was seen."""
+    """Its programs end with it. `facts` has what was seen. Only if it `is_timed` may a script note what the real clock decides."""
 
-    def __init__(self, build: Build) -> None:
+    def __init__(self, build: Build, is_timed: bool = False) -> None:
         super().__init__()
+        self.is_timed = is_timed
         self.build = build
         self.facts: Facts = {}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="phi-compat-")))

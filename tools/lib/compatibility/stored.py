@@ -12,7 +12,7 @@ from harness import free_port, until
 
 from .facts import Facts
 from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
-from .peers import Node, StagedDetector, teach
+from .peers import Node, StagedDetector, introduce, teach
 from .receivers import Receivers
 from .scenes import invitations
 from .scenes.of_fleets import configured
@@ -21,7 +21,9 @@ from .scenes.of_senders import behind_relay
 from .scenes.of_sharing import alerting_member
 from .stage import Stage
 from .upgrades import (
+    stored_absences,
     stored_access,
+    stored_addresses,
     stored_alerts,
     stored_causes,
     stored_claims,
@@ -233,7 +235,7 @@ def etcd(stage: Stage, file: Path) -> dict[str, object]:
     found = notices(stage, server, values)
     detector = member(stage, server)
     until("the end of the stored hold", lambda: not any(key.startswith("/phi/shop/hold/") for key in server.values()))
-    teach(detector, 5, Node("lab/last", detector))
+    introduce(detector, Node("lab/last", detector))
     node = json.loads(until("a new node", lambda: server.values().get("/phi/shop/nodes/lab/last")))
     record = json.loads(server.values()["/phi/shop/cluster"])
     return found | {
@@ -430,6 +432,54 @@ def shared_relay(stage: Stage, folder: Path) -> dict[str, object]:
     return stored_causes.find_silenced_relay(joined(behind_relay(stage, {}, server.as_member)), server)
 
 
+def ended_claims(stage: Stage, folder: Path) -> dict[str, object]:
+    return stored_claims.find_ended_claim(stage, json.loads(unpacked(folder / "values")))
+
+
+def stops(stage: Stage, fixture: Path) -> dict[str, object]:
+    return stored_absences.find_stops(continuing(stage, fixture, stored_absences.STOPS))
+
+
+def stops_backup(stage: Stage, file: Path) -> dict[str, object]:
+    return stored_absences.find_restored_stops(continuing(stage, file, stored_absences.STOPS))
+
+
+def loops(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    return stored_absences.find_incidents(stored_absences.looping(stage), json.loads(unpacked(folder / "incidents")))
+
+
+def restarts(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder)
+    return stored_absences.find_restarts(stage)
+
+
+def displaced(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    unpack(folder / "recording", stage.folder / "recording")
+    return stored_absences.find_displaced(stage)
+
+
+def away(stage: Stage, fixture: Path) -> dict[str, object]:
+    detector = continuing(stage, fixture, stored_absences.paused_settings("workers"))
+    return stored_absences.find_absences(detector) if has_pauses(fixture) else {}
+
+
+def same_addresses(stage: Stage, folder: Path) -> dict[str, object]:
+    unpack(folder, stage.folder)
+    for file in stage.folder.glob("state-home/phi/*/origin"):
+        file.unlink()
+    return stored_addresses.end_alerts(stage, (stage.folder / "address").read_text())
+
+
+def key_backup(stage: Stage, folder: Path) -> dict[str, object]:
+    """The restore brings back the key and the role files."""
+    install(stage, folder / "backup")
+    return {
+        "fingerprint": stage.run("key fingerprint state/restored.key").strip(),
+        "role files": digest(file.read_text() for file in sorted((stage.folder / "state/restored-roles").iterdir()))}
+
+
 def members(stage: Stage, folder: Path) -> dict[str, object]:
     """The agent reads the file, and misses the other agent of which it has saved the address."""
     unpack(folder, stage.folder / "state")
@@ -450,6 +500,9 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "working-relay": working_relay, "silent-relay": silent_relay, "targets": targets, "claims": claims,
     "named-claims": claims, "heard-again": heard_again, "proxy": proxy, "shared-relay": shared_relay,
     "url-names": url_names, "url-names-backup": url_names, "shared-names": url_names, "waits": waits, "shared-waits": waits,
+    "ended-claims": ended_claims, "stops": stops, "stops-backup": stops_backup, "shared-stops": stops,
+    "loops": loops, "restarts": restarts, "displaced": displaced, "away": away, "shared-away": away,
+    "same-addresses": same_addresses, "key-backup": key_backup,
 }
 
 

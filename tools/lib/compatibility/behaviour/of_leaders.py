@@ -1,14 +1,18 @@
-"""Which jobs of `phi lead --node` run. The timeouts of the nodes are an hour, so only a script changes a verdict."""
-import contextlib
+"""Which jobs of `phi lead --node` run. The timeouts of the nodes are an hour, so only a script changes a verdict.
+
+A `phi lead` that a busy machine keeps waiting loses its claim, and another process may then rightly run the job. So it is a fact in real
+time that a job keeps running, or has not started yet. On any machine, no two jobs have the same token.
+"""
 import json
 import shlex
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-from harness import Failure, until
+from harness import MAX_WAIT, Failure, until
 
-from ..peers import GOODBYE, LONG, Node, teach
+from ..facts import IN_REAL_TIME
+from ..peers import GOODBYE, LONG, Node, introduce
 from ..receivers import Receivers
 from ..scenes.of_many import Etcd, member
 from ..stage import Stage
@@ -17,38 +21,33 @@ GROUP = "billing"
 RUNS = "runs"
 STOPPED = "does not run"
 REPORTED = "does not run, and a receiver is told"
-# Seconds after which a job or a warning counts as missing. A job starts within about 10 s, and a warning comes after 30 s.
-MAX_DELAY = 75
-# Seconds for which a job must stay stopped to count as stopped. A slow machine can only hide a job that should not run.
+# Seconds in which a job that should not run gets the chance to start.
 OBSERVATION = 10
 # Seconds. The lead moves on when the leader has had no `phi lead` for 15 s.
 ABSENCE = 25
 
 
 class Job:
-    """A `phi lead` with its job. The job writes its process id and its token to a file, and runs until its stage is gone."""
+    """A `phi lead` with its job. At each start, the job appends its process id and its token to a file. It runs until its stage is gone."""
 
     def __init__(self, cluster: "Cluster", node: str, command: str, options: str) -> None:
         """Jobs with the same `command` have the same text after --exec."""
         self.file = cluster.stage.folder / f"job-{len(cluster.jobs)}"
-        script = f": {command}; echo $$ $PHI_LEADER_TOKEN >$FILE.new; mv $FILE.new $FILE; while [ -e $FILE ]; do sleep 1; done"
+        self.file.touch()
+        script = f": {command}; echo $$ $PHI_LEADER_TOKEN >>$FILE; while [ -e $FILE ]; do sleep 1; done"
         arguments = f"--group {GROUP} --node {node} --exec {shlex.quote(script)} {options} {cluster.etcd.options}"
         self.lead = cluster.stage.start(f"lead {arguments}", FILE=self.file.name)
 
     @property
-    def token(self) -> int:
-        return int(self.file.read_text().split()[1])
+    def tokens(self) -> list[int]:
+        return [int(word) for word in self.file.read_text().split()[1::2]]
 
     def is_running(self) -> bool:
         try:
-            process = self.file.read_text().split()[0]
+            process = self.file.read_text().split()[-2]
             return "(zombie)" not in Path(f"/proc/{process}/status").read_text()
-        except (FileNotFoundError, ProcessLookupError):
+        except (IndexError, FileNotFoundError, ProcessLookupError):
             return False
-
-    @property
-    def outcome(self) -> str:
-        return RUNS if self.is_running() else STOPPED
 
 
 class Cluster:
@@ -63,9 +62,9 @@ class Cluster:
         (stage.folder / "phi.yaml").write_text(json.dumps(settings))
         detector = member(stage, self.etcd, "--config phi.yaml")
         self.first = Node(f"{GROUP}/first", detector)
-        teach(detector, 5, self.first)
+        introduce(detector, self.first)
         until("a leader", lambda: f"/phi/shop/leader/{GROUP}" in self.etcd.values())
-        teach(detector, 5, Node(f"{GROUP}/second", detector))
+        introduce(detector, Node(f"{GROUP}/second", detector))
         until("the second node", lambda: f"/phi/shop/present/{GROUP}/second" in self.etcd.values())
 
     def start(self, node: str, command: str, options: str = "") -> Job:
@@ -84,10 +83,23 @@ class Cluster:
         return any(GROUP in incident["subject"] + incident["summary"] for incident in incidents)
 
 
-def wait_for(condition: Callable[[], bool], seconds: float = MAX_DELAY) -> None:
+def happens(condition: Callable[[], bool], seconds: float = MAX_WAIT) -> bool:
     """The scene goes on in either case, and notes what it finds."""
-    with contextlib.suppress(Failure):
-        until("an outcome", condition, seconds=seconds)
+    try:
+        return until("an outcome", condition, seconds=seconds)
+    except Failure:
+        return False
+
+
+def outcome(runs: bool) -> str:
+    return RUNS if runs else STOPPED
+
+
+def token_after(job: Job, former: Job) -> str:
+    """A job that has started beside the former one has the same token."""
+    if set(job.tokens) & set(former.tokens):
+        return "is the same"
+    return "is higher" if job.tokens[-1] > former.tokens[-1] else "is not higher"
 
 
 def failover(stage: Stage) -> None:
@@ -95,16 +107,18 @@ def failover(stage: Stage) -> None:
     cluster = Cluster(stage)
     first = cluster.start_first_job("scheduler")
     second = cluster.start("second", "scheduler")
-    wait_for(second.is_running, OBSERVATION)
-    stage.facts["while the first node leads", "job of the first node"] = first.outcome
-    stage.facts["while the first node leads", "job of the second node"] = second.outcome
+    happens(second.is_running, OBSERVATION)
+    if stage.is_timed:
+        section = f"while the first node leads{IN_REAL_TIME}"
+        stage.facts[section, "job of the first node"] = outcome(first.is_running())
+        stage.facts[section, "job of the second node"] = outcome(second.is_running())
     cluster.first.send(LONG | GOODBYE)
-    wait_for(lambda: second.is_running() and not first.is_running())
+    until("the second node to lead", lambda: '"second"' in cluster.etcd.values().get(f"/phi/shop/leader/{GROUP}", ""))
     section = "after the goodbye of the first node"
-    stage.facts[section, "job of the first node"] = first.outcome
-    stage.facts[section, "job of the second node"] = second.outcome
-    if second.is_running():
-        stage.facts[section, "token"] = "is higher" if second.token > first.token else "is not higher"
+    stage.facts[section, "job of the second node"] = outcome(happens(second.is_running))
+    stage.facts[section, "job of the first node"] = outcome(not happens(lambda: not first.is_running()))
+    if second.tokens:
+        stage.facts[section, "token"] = token_after(second, first)
 
 
 def absence(stage: Stage) -> None:
@@ -113,8 +127,7 @@ def absence(stage: Stage) -> None:
     cluster.start_first_job("scheduler").lead.stop()
     time.sleep(ABSENCE)
     job = cluster.start("first", "scheduler")
-    wait_for(job.is_running)
-    stage.facts[f"after an absence of {ABSENCE} s", "job"] = job.outcome
+    stage.facts[f"after an absence of {ABSENCE} s", "job"] = outcome(happens(job.is_running))
 
 
 def two_commands(stage: Stage) -> None:
@@ -122,10 +135,11 @@ def two_commands(stage: Stage) -> None:
     cluster = Cluster(stage)
     first = cluster.start_first_job("scheduler")
     second = cluster.start("first", "mailer")
-    wait_for(lambda: second.is_running() or cluster.has_warned())
-    is_reported = cluster.has_warned() and not second.is_running()
-    stage.facts["on the leader", "first job"] = first.outcome
-    stage.facts["on the leader", "second job"] = REPORTED if is_reported else second.outcome
+    happens(lambda: bool(second.tokens) or cluster.has_warned())
+    is_reported = cluster.has_warned() and not second.tokens
+    stage.facts["on the leader", "second job"] = REPORTED if is_reported else outcome(bool(second.tokens))
+    if stage.is_timed:
+        stage.facts[f"on the leader{IN_REAL_TIME}", "first job"] = outcome(first.is_running())
 
 
 def named_jobs(stage: Stage) -> None:
@@ -133,9 +147,7 @@ def named_jobs(stage: Stage) -> None:
     cluster = Cluster(stage)
     first = cluster.start_first_job("scheduler", "--job scheduler")
     second = cluster.start("first", "mailer", "--job mailer")
-    wait_for(second.is_running)
-    stage.facts["on the leader", "first job"] = first.outcome
-    stage.facts["on the leader", "second job"] = second.outcome
+    stage.facts["on the leader", "second job beside the first"] = outcome(happens(lambda: first.is_running() and second.is_running()))
 
 
 def twins(stage: Stage) -> None:
@@ -143,11 +155,11 @@ def twins(stage: Stage) -> None:
     cluster = Cluster(stage)
     first = cluster.start_first_job("scheduler")
     second = cluster.start("first", "scheduler")
-    wait_for(second.is_running, OBSERVATION)
-    stage.facts["beside the first process", "job of the second process"] = second.outcome
+    happens(second.is_running, OBSERVATION)
+    if stage.is_timed:
+        stage.facts[f"beside the first process{IN_REAL_TIME}", "job of the second process"] = outcome(second.is_running())
     first.lead.stop()
-    wait_for(second.is_running)
     section = "after the end of the first process"
-    stage.facts[section, "job of the second process"] = second.outcome
-    if second.is_running():
-        stage.facts[section, "token"] = "is higher" if second.token > first.token else "is not higher"
+    stage.facts[section, "job of the second process"] = outcome(happens(second.is_running))
+    if second.tokens:
+        stage.facts[section, "token"] = token_after(second, first)

@@ -2,6 +2,7 @@
 
 A busy machine makes heartbeats irregular, so the detector learns longer timeouts there. Therefore the time to a suspicion has two parts:
 `timeouts` finds the timeout in virtual time, and the other scenes find how long after its timeout a node is suspected.
+Those times, and the exact series of verdicts, need a quiet machine. On any machine, the scenes wait for the verdict that each fault must cause.
 """
 import contextlib
 import json
@@ -20,6 +21,7 @@ from typing import Any
 
 from harness import Program, prioritise, until
 
+from ..facts import IN_REAL_TIME
 from ..peers import StagedDetector
 from ..stage import Stage
 
@@ -49,7 +51,8 @@ class Fleet:
     def __init__(self, stage: Stage, groups: Iterable[str]) -> None:
         self.stage = stage
         self.detector = StagedDetector(stage, "detect", serves=True, heartbeats="tcp://127.0.0.1:*")
-        prioritise(self.detector.program.pid)
+        if stage.is_timed:
+            prioritise(self.detector.program.pid)
         self.subscriber = stage.start(f"watch --json --start beginning {self.detector.watching}")
         self.healthy = [self.beat(group, f"healthy-{number}") for group in groups for number in (1, 2)]
 
@@ -96,29 +99,34 @@ class Fleet:
         with self.detector.http("/metrics") as response:
             return float(re.findall(r"^phi_detector_paused_seconds_total (\S+)$", response.read().decode(), re.MULTILINE)[0])
 
-    def interrupt(self, sender: Sender, number: signal.Signals) -> "Fault":
-        """Sends the signal when the nodes of the sender are trusted, and waits for the next transition of each node."""
-        def are_trusted() -> bool:
-            histories = [self.transitions(node) for node in sender.nodes]
-            return all(history and history[-1]["to"] == "trusted" for history in histories)
-        until(f"trust in {sender.nodes}", are_trusted, sender.program)
+    def verdicts(self, sender: Sender) -> str:
+        """The last verdict on its nodes that the subscriber has got. If the nodes differ in it, the text has each variant."""
+        histories = [self.transitions(node) for node in sender.nodes]
+        return " or ".join(sorted({history[-1]["to"] if history else "new" for history in histories}))
+
+    def wait_for(self, sender: Sender, verdict: str) -> None:
+        until(f"the verdict {verdict} on {sender.nodes}", lambda: self.verdicts(sender) == verdict, self.subscriber)
+
+    def interrupt(self, sender: Sender, number: signal.Signals, verdict: str) -> "Fault":
+        """Sends the signal when the nodes of the sender are trusted, and waits for the verdict that must follow."""
+        self.wait_for(sender, "trusted")
         paused_before = self.paused_seconds()
         sequence = self.detector.ask("status")["sequence"]
         sender.program.send_signal(number)
-        until(f"an event after {number.name}", lambda: all(self.transitions(node, sequence) for node in sender.nodes))
-        first_events = [self.transitions(node, sequence)[0] for node in sender.nodes]
+        self.wait_for(sender, verdict)
+        first_events = [event for node in sender.nodes for event in self.transitions(node, sequence)[:1]]
         return Fault(sender, sequence, first_events, self.paused_seconds() - paused_before)
 
     def see_events(self, section: str, fault: "Fault") -> None:
         """Notes the verdicts since the fault. If the nodes of the sender differ in them, it notes each variant."""
         variants = {", ".join(event["to"] for event in self.transitions(node, fault.sequence)) for node in fault.sender.nodes}
-        self.stage.facts[section, "events"] = " or ".join(sorted(variants))
+        self.stage.facts[section + IN_REAL_TIME, "events"] = " or ".join(sorted(variants))
 
     def see_time(self, section: str, thing: str, fault: "Fault", seconds_in: Callable[[Any], float]) -> None:
         """Notes the longest time among the nodes, in whole intervals."""
         seconds = max(map(seconds_in, fault.first_events)) - fault.paused_seconds
         intervals = math.ceil(round(seconds / INTERVAL, 1))
-        self.stage.facts[section, thing] = f"{max(0, intervals)} intervals"
+        self.stage.facts[section + IN_REAL_TIME, thing] = f"{max(0, intervals)} intervals"
 
 
 @dataclass(frozen=True)
@@ -142,23 +150,23 @@ def silence_after_timeout(event: Any) -> float:
 
 def see_faults(fleet: Fleet, start: Callable[[str], Sender]) -> Fault:
     """Of three senders, one says goodbye, one freezes and continues, and one is killed. Returns the kill."""
+    stage = fleet.stage
     leaving, freezing, dying = (start(name) for name in ("leaving", "freezing", "dying"))
-    fleet.wait_until_learned(leaving, freezing, dying)
-    goodbye = fleet.interrupt(leaving, signal.SIGTERM)
-
-    freeze = fleet.interrupt(freezing, signal.SIGSTOP)
+    if stage.is_timed:
+        fleet.wait_until_learned(leaving, freezing, dying)
+    goodbye = fleet.interrupt(leaving, signal.SIGTERM, "left")
+    freeze = fleet.interrupt(freezing, signal.SIGSTOP, "suspected")
     freezing.program.send_signal(signal.SIGCONT)
-    until("an event after the freeze", lambda: all(fleet.transitions(node, freeze.sequence)[1:] for node in freezing.nodes))
-    fleet.see_events("freeze", freeze)
-    fleet.see_time("freeze", "from the timeout to the first event", freeze, silence_after_timeout)
-
-    kill = fleet.interrupt(dying, signal.SIGKILL)
-    fleet.see_events("kill", kill)
-    fleet.see_time("kill", "from the timeout to the first event", kill, silence_after_timeout)
-
+    fleet.wait_for(freezing, "trusted")
+    kill = fleet.interrupt(dying, signal.SIGKILL, "suspected")
     # By now, a suspicion after the goodbye would have come too.
-    fleet.see_events("goodbye", goodbye)
-    fleet.see_time("goodbye", "from the last heartbeat to the first event", goodbye, silence)
+    stage.facts["goodbye", "last verdict"] = fleet.verdicts(leaving)
+    if stage.is_timed:
+        for section, fault in (("goodbye", goodbye), ("freeze", freeze), ("kill", kill)):
+            fleet.see_events(section, fault)
+        fleet.see_time("goodbye", "from the last heartbeat to the first event", goodbye, silence)
+        fleet.see_time("freeze", "from the timeout to the first event", freeze, silence_after_timeout)
+        fleet.see_time("kill", "from the timeout to the first event", kill, silence_after_timeout)
     return kill
 
 
@@ -166,10 +174,12 @@ def one_node(stage: Stage) -> None:
     """Each node has its own `phi beat`. The closed connection of a killed node is evidence against that node."""
     fleet = Fleet(stage, ["api"])
     kill = see_faults(fleet, lambda name: fleet.beat("api", name))
+    if not stage.is_timed:
+        return
     for number in range(1, MAX_KILLS):
         if kill.first_events[0]["cause"] != "connection-closed":
-            kill = fleet.interrupt(fleet.beat("api", f"dying-{number}"), signal.SIGKILL)
-    stage.facts["kill", "cause"] = kill.first_events[0]["cause"]
+            kill = fleet.interrupt(fleet.beat("api", f"dying-{number}"), signal.SIGKILL, "suspected")
+    stage.facts[f"kill{IN_REAL_TIME}", "cause"] = kill.first_events[0]["cause"]
     if kill.first_events[0]["disconnected_seconds"] is not None:
         fleet.see_time("kill", "from the closed connection to the first event", kill, lambda event: event["disconnected_seconds"])
 

@@ -4,10 +4,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 
-from harness import Failure
+from harness import JUDGES_REAL_TIME, Failure
 
 from ..build import Build
-from ..facts import CHECK, Facts, Finding, Rule, broken
+from ..facts import CHECK, IN_REAL_TIME, Facts, Finding, Rule, broken
 from ..release import Interfaces
 from ..scripts import Outcome, Script, play
 from . import of_leaders, of_subscribers
@@ -44,7 +44,7 @@ def still_runs(released: str, present: str) -> bool:
 
 
 # Before a suspicion, the detector may wait for the next heartbeats of other nodes, to rule out a mass silence.
-IN_REAL_TIME = partial(is_not_later, tolerance=1)
+WITHIN_AN_INTERVAL = partial(is_not_later, tolerance=1)
 # A better model may move a timeout a little.
 IN_VIRTUAL_TIME = partial(is_not_later, tolerance=0.5)
 
@@ -62,18 +62,18 @@ class Scene:
     def snapshot(self) -> str:
         return f"behaviour/{self.name}"
 
-    def play(self, build: Build) -> Outcome:
+    def play(self, build: Build, is_timed: bool) -> Outcome:
         """Each section begins with the name of the scene, so that findings and intended breaks name it."""
-        outcome = play(build, self.script)
+        outcome = play(build, self.script, is_timed)
         facts = {(f"{self.name}, {section}", thing): value for (section, thing), value in outcome.facts.items()}
         return Outcome(facts, outcome.failure)
 
 
 SCENES = (
     Scene(of_subscribers.timeouts, IN_VIRTUAL_TIME),
-    Scene(of_subscribers.one_node, IN_REAL_TIME),
-    Scene(of_subscribers.own_program, IN_REAL_TIME),
-    Scene(of_subscribers.beat_lines, IN_REAL_TIME),
+    Scene(of_subscribers.one_node, WITHIN_AN_INTERVAL),
+    Scene(of_subscribers.own_program, WITHIN_AN_INTERVAL),
+    Scene(of_subscribers.beat_lines, WITHIN_AN_INTERVAL),
     Scene(of_leaders.failover),
     Scene(of_leaders.absence, still_runs),
     Scene(of_leaders.two_commands, runs_or_is_reported),
@@ -82,10 +82,10 @@ SCENES = (
 )
 
 
-def play_together(build: Build, scenes: list[Scene]) -> list[Outcome]:
+def play_together(build: Build, scenes: list[Scene], is_timed: bool) -> list[Outcome]:
     """Each scene has its own thread, because these scenes do little but wait."""
-    with ThreadPoolExecutor(len(SCENES) * RECORDED_RUNS) as pool:
-        return list(pool.map(lambda scene: scene.play(build), scenes))
+    with ThreadPoolExecutor(len(SCENES)) as pool:
+        return list(pool.map(lambda scene: scene.play(build, is_timed), scenes))
 
 
 def agreed(scene: Scene, runs: list[Facts]) -> Facts:
@@ -101,11 +101,11 @@ def agreed(scene: Scene, runs: list[Facts]) -> Facts:
 
 
 def record(build: Build) -> dict[str, Facts]:
-    """The outcomes of the scenes, by the names of their snapshots."""
-    outcomes = iter(play_together(build, [scene for scene in SCENES for _ in range(RECORDED_RUNS)]))
+    """The outcomes of the scenes, by the names of their snapshots. They include those in real time."""
+    # One round after the other, so that the machine is no busier than in a check.
+    rounds = [play_together(build, list(SCENES), is_timed=True) for _ in range(RECORDED_RUNS)]
     snapshots = {}
-    for scene in SCENES:
-        runs = [next(outcomes) for _ in range(RECORDED_RUNS)]
+    for scene, *runs in zip(SCENES, *rounds, strict=True):
         for run in runs:
             if run.failure:
                 raise Failure(f"{scene.name}: {run.failure}")
@@ -113,18 +113,15 @@ def record(build: Build) -> dict[str, Facts]:
     return snapshots
 
 
-def compare(scene: Scene, outcome: Outcome, release: Interfaces) -> list[Finding]:
+def compare(scene: Scene, outcome: Outcome, release: Interfaces, is_timed: bool) -> list[Finding]:
     if outcome.failure:
         return [Finding(release.version, CHECK, f"the scene {scene.name}", f"did not reach its end: {outcome.failure}", ADVICE)]
-    return list(broken(release.version, release.promises(scene.snapshot), outcome.facts, ADVICE, scene.keeps))
+    promised = {key: value for key, value in release.promises(scene.snapshot).items() if is_timed or not key[0].endswith(IN_REAL_TIME)}
+    return list(broken(release.version, promised, outcome.facts, ADVICE, scene.keeps))
 
 
-def check(build: Build, release: Interfaces, scenes: Iterable[Scene] = SCENES, attempts: int = 2) -> list[Finding]:
-    """A scene with findings runs again, and its last run counts: a machine that stalls for seconds causes true suspicions of healthy nodes."""
-    unsettled = [scene for scene in scenes if release.promises(scene.snapshot)]
-    findings: dict[Scene, list[Finding]] = {}
-    for _ in range(attempts):
-        for scene, outcome in zip(unsettled, play_together(build, unsettled), strict=True):
-            findings[scene] = compare(scene, outcome, release)
-        unsettled = [scene for scene in unsettled if findings[scene]]
-    return [finding for of_scene in findings.values() for finding in of_scene]
+def check(build: Build, release: Interfaces, scenes: Iterable[Scene] = SCENES) -> list[Finding]:
+    """The facts in real time count only on a quiet machine: one that stalls for seconds causes true suspicions of healthy nodes."""
+    promised = [scene for scene in scenes if release.promises(scene.snapshot)]
+    outcomes = play_together(build, promised, JUDGES_REAL_TIME)
+    return [finding for scene, outcome in zip(promised, outcomes, strict=True) for finding in compare(scene, outcome, release, JUDGES_REAL_TIME)]

@@ -18,6 +18,7 @@ from ..peers import (
     Feed,
     Node,
     StagedDetector,
+    introduce,
     see_event,
     teach,
 )
@@ -43,9 +44,14 @@ def token(stage: Stage) -> dict[str, str]:
 
 def fall_silent(detector: StagedDetector, node: Node) -> int:
     """The node's last heartbeat arrives twice. Returns the sequence of the suspicion, which says so."""
-    node.send()
-    node.send(step=0)
-    return int(detector.logged(node=node.name.partition("/")[2], to="suspected", level="evict", discarded=dict)["sequence"])
+    def suspicion() -> Any:
+        start = detector.ask("status")["sequence"]
+        node.send()
+        node.send(step=0)
+        event = detector.logged(after=start, node=node.name.partition("/")[2], to="suspected", level="evict")
+        return event if isinstance(event["discarded"], dict) else None
+    # On a busy machine, a suspicion can come before the heartbeat or its copy. The node then falls silent once more.
+    return int(until("a suspicion after a discarded heartbeat", suspicion)["sequence"])
 
 
 def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[StagedDetector, Feed, int]:
@@ -70,7 +76,7 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Staged
         node["node"]: node["levels"]["evict"]["state"] for node in detector.ask("nodes")["nodes"] if node["node"] in wanted})
     until("a malformed message", lambda: detector.ask("status")["malformed"])
     detector.logged(node="gone", to="left")
-    until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
+    until("hasty/down to be down", lambda: any(node.get("down") and node["node"].endswith("down") for node in detector.ask("overview")["nodes"]))
     return detector, feed, last_suspicion
 
 
@@ -181,7 +187,7 @@ def events(stage: Stage) -> None:
     detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off")
     feed = Feed(detector)
     up, down = Node("lab/up", detector), Node("hasty/down", detector)
-    teach(detector, 10, up, down)
+    introduce(detector, up, down)
     feed.see(node="up", to="learning")
     feed.see(node="up", to="trusted")
     feed.see(sequence=fall_silent(detector, Node("hasty/brief", detector)))
@@ -219,9 +225,13 @@ def events(stage: Stage) -> None:
 
 
 def holds(stage: Stage) -> None:
-    """A mass silence. The timeout is far above the gaps of a busy machine, so all nodes are overdue when the first one is due."""
+    """A mass silence. The timeout is far above the gaps of a busy machine, so all nodes are overdue when the first one is due.
+
+    The hold lasts until the nodes are back.
+    """
     policy = "mistakes=1/1h,after=5s,within=6s"
-    detector = StagedDetector(stage, f"detect {levels(policy)}")
+    (stage.folder / "phi.yaml").write_text("hold: {max_duration: 1h}\n")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(policy)}")
     feed = Feed(detector)
     nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
     teach(detector, 25, *nodes)

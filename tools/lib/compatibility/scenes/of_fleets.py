@@ -3,7 +3,15 @@ import json
 
 from harness import until
 
-from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, see_event, teach
+from ..peers import (
+    FAILURE,
+    GOODBYE,
+    LONG,
+    Node,
+    StagedDetector,
+    introduce,
+    see_event,
+)
 from ..stage import Stage
 from ..web import next_message, note_route, see_labels, see_route
 
@@ -20,15 +28,14 @@ def configured(stage: Stage, settings: dict[str, object], options: str = "", hea
 
 
 def open_subjects(detector: StagedDetector) -> list[str]:
-    """Leaves out the incidents about the detector itself, which a busy machine can cause."""
-    return sorted(incident["subject"] for incident in detector.ask("incidents")["open"] if incident["kind"] != "blind")
+    return sorted(incident["subject"] for incident in detector.incidents("open"))
 
 
 def members(stage: Stage) -> None:
     """Each kind of change of the members, and the pages of the request."""
     detector = configured(stage, {})
     nodes = {name: Node(f"lab/{name}", detector) for name in ("moved", "suspected", "left", "restarted", "forgotten")}
-    teach(detector, 10, *nodes.values())
+    introduce(detector, *nodes.values())
     page = detector.see("members", "with limit", level="suspect", group="lab", limit=1)
     detector.see("members", "with cursor", epoch=page["epoch"], cursor=page["cursor"], since=page["through"])
     watch = stage.start(f"watch --members --json --group lab {detector.watching}")
@@ -56,7 +63,7 @@ def members(stage: Stage) -> None:
 def streamed_members(stage: Stage, detector: StagedDetector) -> None:
     """The same changes as server-sent events."""
     node = Node("web/streamed", detector, labels=b'{"app.tier":"front"}')
-    teach(detector, 10, node)
+    introduce(detector, node)
     see_labels(detector, "streamed")
     path = "/api/v1/events?view=members&group=web&node=web/*&label=app.tier&level=suspect"
     with detector.http(path) as response:
@@ -83,6 +90,38 @@ def kept_members(stage: Stage, detector: StagedDetector) -> None:
             stage.see(f"server-sent members with keep, {kind}", next_message(response, kind))
 
 
+def absences(stage: Stage) -> None:
+    """An alert that waits, a stopped node, a paused node that is away, a node that pauses itself, and requests that select by state."""
+    detector = configured(stage, {"incidents": {"after": "1h"}})
+    failed, stopped, busy, resting = (Node(name, detector) for name in ("api/failed", "db/stopped", "lab/busy", "lab/resting"))
+    introduce(detector, failed, stopped, busy, resting)
+    failed.send(LONG | FAILURE)
+    until("an alert that waits", lambda: "seconds_left" in detector.ask("explain", node=failed.name).get("alert", {}))
+    detector.see("explain", "while an alert waits", node=failed.name)
+    see_route(detector, f"/api/v1/node?node={failed.name}", variant="while an alert waits")
+
+    stopped.stop()
+    stop = detector.logged(node="stopped", to="left")
+    see_event(stage, stop, "stopped node's event")
+    stage.facts["goodbye after a stop", "cause"] = stop["cause"]
+    see_route(detector, "/heartbeat/web/one")
+    see_route(detector, "/heartbeat/web/one/stop")
+    stage.facts["heartbeat by HTTP", "cause after /stop"] = detector.logged(node="one", to="left")["cause"]
+
+    detector.see("pause", "of the node itself", node=busy.name, seconds=3600, own=True)
+    detector.ask("pause", node=resting.name, seconds=3600)
+    detector.ask("tune", level="suspect", policy="timeout=1s", node=resting.name)
+    see_event(stage, detector.logged(code="away"))
+    resting.send()
+    see_event(stage, detector.logged(code="back"))
+
+    page = detector.ask("nodes", having=["pause"])
+    stage.see("request nodes with having", {"others": page["others"]})
+    stage.facts["request nodes", "nodes for having pause"] = ",".join(sorted(node["node"] for node in page["nodes"]))
+    detector.see("overview", "with review", review=True, group="lab,unknown")
+    detector.see("forget", "with a state", group="db", state="left")
+
+
 def selections(stage: Stage) -> None:
     """Which nodes are selected by lists, patterns, and exclusions."""
     detector = configured(stage, {
@@ -91,7 +130,7 @@ def selections(stage: Stage) -> None:
     zones = {"web/web-1": "eu-1", "db/db-1": "eu-2", "prod-a/api-1": "us-1"}
     nodes = [Node(name, detector, labels=json.dumps({"zone": zone}).encode()) for name, zone in zones.items()]
     failing = Node("web/web-test", detector, labels=b"{}")
-    teach(detector, 10, failing, *nodes)
+    introduce(detector, failing, *nodes)
 
     def note(section: str, thing: str, selected: list[dict[str, str]]) -> None:
         stage.facts[section, thing] = ",".join(sorted(node["node"] for node in selected))
@@ -118,7 +157,7 @@ def groups(stage: Stage) -> None:
     server = Node("db/server", detector, labels=b"{}")
     rebooting = Node("lab/rebooting", detector, labels=b"{}")
     pods = [Node(name, detector, labels=b"{}") for name in ("api/one", "workers/one", "workers/two")]
-    teach(detector, 10, server, rebooting, *pods, *(Node(f"lab/up-{number}", detector) for number in range(8)))
+    introduce(detector, server, rebooting, *pods, *(Node(f"lab/up-{number}", detector) for number in range(8)))
     server.send(LONG | GOODBYE)
     see_event(stage, detector.logged(node="server", to="suspected"), "permanent node's event")
     rebooting.leave(back_within=1)
@@ -130,7 +169,7 @@ def groups(stage: Stage) -> None:
         for pod in dying:
             pod.send(LONG | FAILURE)
         until("an incident for each pod", lambda: open_subjects(detector) == [pod.name for pod in dying])
-        teach(detector, 10, *(Node(f"{pod.name}-successor", detector) for pod in dying))
+        introduce(detector, *(Node(f"{pod.name}-successor", detector) for pod in dying))
 
     # Three nodes that are down together would share one incident, so at most two are down at a time.
     stage.run(f"forget db/server {detector.asking}")

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from harness import until
 
-from ..peers import FAILURE, LONG, Node, StagedDetector, see_event, teach
+from ..peers import FAILURE, LONG, Node, StagedDetector, introduce, see_event
 from ..receivers import KINDS, Receivers
 from ..stage import PATIENCE, Stage
 from ..web import see_metrics, see_route
@@ -19,10 +19,10 @@ def incidents(stage: Stage) -> None:
     (stage.folder / "phi.yaml").write_text("incidents: {after: 0s}\nnotify: [{exec: 'false'}]\n")
     detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off", serves=True)
     stays, goes = Node("lab/stays", detector), Node("lab/goes", detector)
-    teach(detector, 10, stays, goes)
+    introduce(detector, stays, goes)
     for node in (stays, goes):
         node.send(LONG | FAILURE)
-    until("two incidents", lambda: len(detector.ask("incidents")["open"]) == 2)
+    until("two incidents", lambda: len(detector.incidents("open")) == 2)
     detector.ask("pause", node="lab/goes", seconds=3600)
     see_event(stage, detector.logged(code="incident-changed"))
     detector.ask("forget", node="lab/goes")
@@ -70,7 +70,7 @@ def messages(stage: Stage) -> None:
     (stage.folder / "phi.yaml").write_text(json.dumps({"incidents": {"after": "3s"}, "notify": notify}))
     detector = StagedDetector(stage, f"detect --config phi.yaml {levels()} --hold off")
     lone, rack = Node("lab/lone", detector), [Node(f"lab/rack-{number}", detector, labels=b'{"rack":"2"}') for number in range(3)]
-    teach(detector, 10, lone, *rack, *(Node(f"lab/up-{number}", detector) for number in range(6)))
+    introduce(detector, lone, *rack, *(Node(f"lab/up-{number}", detector) for number in range(6)))
 
     def wait_for(subjects: list[str], webhooks: int) -> None:
         until(f"alerts about {subjects}", lambda: receivers.open_at_pagerduty() == subjects == receivers.open_at_alertmanager())
@@ -108,7 +108,7 @@ def reminders(stage: Stage) -> None:
     watchers = Receivers(stage)
     stage.start(f"watch --notify webhook={watchers.url}/webhook {detector.watching}", PHI_INCIDENTS="{after: 0s}")
     node = Node("lab/failed", detector)
-    teach(detector, 10, node)
+    introduce(detector, node)
     node.send(LONG | FAILURE)
 
     def wait_for(senders: Receivers, kind: str) -> Any:

@@ -63,7 +63,7 @@ def runs(stage: Stage) -> None:
     see_event(stage, detector.logged(node="failing", cause="failure-reported"), "event with output")
     ping(detector, "/beat/jobs/failing/4", LONG_OUTPUT)
     see_event(stage, detector.logged(code="run-failed"), "event with output")
-    incidents = until("an incident", lambda: detector.ask("incidents")["open"])
+    incidents = until("an incident", lambda: detector.incidents("open"))
     stage.see("incident with output", {"outputs": incidents[0]["outputs"]})
 
     ping(detector, "/beat/jobs/slow")

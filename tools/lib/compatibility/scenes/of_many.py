@@ -8,7 +8,7 @@ from typing import Any
 
 from harness import Failure, free_port, until
 
-from ..peers import Node, StagedDetector, see_event, teach
+from ..peers import Node, StagedDetector, introduce, see_event
 from ..stage import PATIENCE, Process, Stage
 from ..web import see_metrics
 from .of_detector import HASTY, levels, see_variables
@@ -49,6 +49,10 @@ class Etcd:
             for _ in range(revision, included):
                 self.call("kv/put", key="/filler", value="")
 
+    def value(self, key: str) -> Any:
+        """Waits for a key of the cluster. One with a lease is gone for a while if its writer was kept waiting."""
+        return json.loads(until(f"the key {key}", lambda: self.values().get(f"/phi/shop/{key}")))
+
     def values(self, lasting: bool = False) -> dict[str, str]:
         """By key, in the order in which they were written. `lasting` leaves out those that end with a lease."""
         pairs = self.call("kv/range", key="/phi/", range_end="/phi0").get("kvs", [])
@@ -72,7 +76,7 @@ def busy_cluster(stage: Stage, etcd: Etcd) -> StagedDetector:
     """A member with a leader, a suspected node, and a forgotten one."""
     detector = member(stage, etcd)
     nodes = [Node(name, detector) for name in ("lab/up", "hasty/down", "hasty/gone")]
-    teach(detector, 5, *nodes)
+    introduce(detector, *nodes)
     until("a leader", lambda: "/phi/shop/leader/lab" in etcd.values())
     until("two suspicions", lambda: all(
         '"to":"suspected"' in etcd.values().get(f"/phi/shop/verdicts/evict/{node.name}", "") for node in nodes[1:]))
@@ -91,9 +95,8 @@ def claim_lead(stage: Stage, etcd: Etcd, options: str = "") -> Process:
 def claims(stage: Stage, etcd: Etcd) -> None:
     """Detectors and `phi lead` of different versions read these keys from each other."""
     lead = claim_lead(stage, etcd)
-    values = etcd.values()
-    claim = stage.see("etcd claims/lab", json.loads(values["/phi/shop/claims/lab"]))
-    stage.see("etcd candidates/lab/ID", json.loads(values[f"/phi/shop/candidates/lab/{claim['id']}"]))
+    claim = stage.see("etcd claims/lab", etcd.value("claims/lab"))
+    stage.see("etcd candidates/lab/ID", etcd.value(f"candidates/lab/{claim['id']}"))
     lead.stop()
     stage.see("etcd claims/lab after a clean stop", json.loads(etcd.values()["/phi/shop/claims/lab"]))
 
@@ -104,12 +107,10 @@ def cluster(stage: Stage) -> None:
     see_metrics(detector)
     see_event(stage, detector.logged(code="cluster-joined"))
     stage.see("request status in a cluster", {"cluster": detector.ask("status")["cluster"]})
-    values = etcd.values()
     for key in (
             "cluster", "life", "last-writer", "detectors/one", "present/lab/up", "leader/lab", "nodes/hasty/down",
             "opinions/hasty/down/one", "verdicts/evict/hasty/down"):
-        if value := values.get(f"/phi/shop/{key}"):
-            stage.see(f"etcd {key}", json.loads(value))
+        stage.see(f"etcd {key}", etcd.value(key))
     watch, lead = (stage.start(f"{command} --json {etcd.options}") for command in ("watch", "lead --group lab"))
     stage.see("phi watch --cluster --json", watch.json_line(node="down", to="suspected"))
     stage.see("phi lead --json", lead.json_line(node="up"))
@@ -128,7 +129,7 @@ def quorum(stage: Stage) -> None:
     watch = stage.start(f"watch --json --timeout {PATIENCE}s {both}")
     nodes = [Node(name, *detectors) for name in ("lab/up", "hasty/down")]
     for detector in detectors:
-        teach(detector, 5, *nodes)
+        introduce(detector, *nodes)
     until("two suspicions", lambda: all(
         detector.ask("explain", node="hasty/down")["node"]["levels"]["evict"]["state"] == "suspected" for detector in detectors))
     stage.see("phi watch --json of a quorum", watch.json_line(node="down", to="suspected", level="evict"))

@@ -6,7 +6,7 @@ from typing import Any
 
 from harness import until
 
-from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
+from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, introduce
 from ..stage import PATIENCE, Stage
 from ..web import see_route
 from .invitations import (
@@ -88,7 +88,7 @@ def access(stage: Stage) -> None:
         stage.start(f"beat --group {group} --node one --every 200ms", **home(stage, "node"))
     see_incident(detector, "access/expiring/web")
     see_incident(detector, "access/refused/db")
-    teach(detector, 10, Node("lab/up", detector))
+    introduce(detector, Node("lab/up", detector))
     status = f"status --group lab {detector.asking}"
     until("status 0 for another group", lambda: stage.see_status("status of a group that no problem affects", status) == 0)
     detector.program.stop()
@@ -138,7 +138,7 @@ def filters(stage: Stage) -> None:
     """Which nodes a filter for states selects. Only reports change a verdict here."""
     detector = StagedDetector(stage, f"detect {levels()} --hold off")
     up, failed, gone = (Node(f"lab/{name}", detector) for name in ("up", "failed", "gone"))
-    teach(detector, 10, up, failed, gone)
+    introduce(detector, up, failed, gone)
     failed.send(LONG | FAILURE)
     gone.send(LONG | GOODBYE)
     for name, state in (("up", "trusted"), ("failed", "suspected"), ("gone", "left")):
@@ -161,7 +161,7 @@ def statuses(stage: Stage) -> None:
     """The exit statuses on which scripts rely."""
     detector = StagedDetector(stage, f"detect {levels()} --hold off --state state")
     up, failing = Node("web/up", detector), Node("db/failing", detector)
-    teach(detector, 10, up, failing)
+    introduce(detector, up, failing)
     status = f"status {detector.asking}"
     # On a busy machine, the detector may report an overload for a moment.
     until("status 0 for a healthy fleet", lambda: stage.see_status("status of a healthy fleet", status) == 0)
@@ -198,7 +198,7 @@ def statuses(stage: Stage) -> None:
 def lost_state(stage: Stage) -> None:
     """A detector starts again with a ruined database. It reports the loss until its operator deletes the file `lost`."""
     detector = StagedDetector(stage, f"detect {levels()} --hold off --state ruined", "ruined")
-    teach(detector, 10, Node("lab/up", detector))
+    introduce(detector, Node("lab/up", detector))
     detector.program.stop()
     (stage.folder / "ruined/phi.sqlite").write_bytes(b"no database" * 1000)
     detector.start()
@@ -214,7 +214,7 @@ def unwritable_state(stage: Stage) -> None:
     """A limit on the size of files stands in for a full disk. The detector applies each change, and says that it is not stored."""
     limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 1; exec "$0" "$@"', stage.build.phi]
     detector = StagedDetector(stage, f"detect {levels()} --hold off --state full", "limited", launcher=limited)
-    teach(detector, 10, Node("lab/up", detector))
+    introduce(detector, Node("lab/up", detector))
     until("the loss of the state store", lambda: detector.ask("status")["state_store"].get("lost"))
     for command in ("tune after=90m --node", "pause --for 1h", "resume", "forget"):
         answer = json.loads(stage.run(f"{command} lab/up --json {detector.asking}"))

@@ -3,7 +3,7 @@ import json
 
 from harness import Failure, until
 
-from ..peers import FAILURE, LONG, Node, StagedDetector, teach
+from ..peers import FAILURE, LONG, Node, StagedDetector, introduce
 from ..receivers import Receivers
 from ..stage import Stage
 from ..web import ping, see_stream
@@ -37,7 +37,7 @@ def share(stage: Stage, etcd: Etcd, receivers: Receivers, pause_seconds: int) ->
     """A member that has written all `RECORDS`, and has opened an alert about lab/failed."""
     detector = alerting_member(stage, etcd, receivers)
     nodes = {name: Node(name, detector) for name in ("lab/up", "lab/failed", "lab/gone", "db/resting")}
-    teach(detector, 10, *nodes.values())
+    introduce(detector, *nodes.values())
     until("the nodes in etcd", lambda: {f"/phi/shop/present/{name}" for name in nodes} <= etcd.values().keys())
     detector.ask("pause", node="db/resting", seconds=pause_seconds, reason="new disk")
     detector.ask("tune", level="evict", policy="timeout=3h", node="lab/up")

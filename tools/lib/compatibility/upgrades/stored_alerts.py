@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from harness import Program, until
 
-from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
+from ..peers import BLIND, FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
 from ..receivers import KINDS, Receivers, Request
 from ..stage import Stage
 
@@ -71,8 +71,7 @@ def end_alerts(stage: Stage, earlier: list[Request], by_watcher: bool) -> dict[s
     for name, subjects in pagers.items():
         found[f"subjects at {name} while the nodes are down"] = sorted(set(subjects()))
     if not by_watcher:
-        listed = detector.ask("incidents")
-        found["incidents of the detector"] = {state: [each["id"] for each in listed[state]] for state in ("open", "closed")}
+        found["incidents of the detector"] = {state: [each["id"] for each in detector.incidents(state)] for state in ("open", "closed")}
     found["scope"] = detector.ask("status")["alert_scope"]
     nodes = troubled_nodes(detector)
 
@@ -81,6 +80,6 @@ def end_alerts(stage: Stage, earlier: list[Request], by_watcher: bool) -> dict[s
             node.send()
         return not (receivers.open_at_pagerduty() or receivers.open_at_alertmanager() or receivers.open_at_webhook())
     until("the end of all alerts", are_all_ended)
-    later = [event for event in receivers.bodies("webhook")[known_webhooks:] if event["type"] != "incident.changed"]
+    later = [event for event in receivers.bodies("webhook")[known_webhooks:] if event["type"] != "incident.changed" and event["data"]["kind"] != BLIND]
     found["messages to the webhook"] = sorted(f"{event['type']} {event['data']['id']} {event['data']['end_reason']}" for event in later)
     return found

@@ -21,11 +21,32 @@ def run_claim(stage: Stage, options: str) -> None:
     detector = member(stage, server)
     teach(detector, 5, Node("lab/up", detector))
     claim_lead(stage, server, options)
-    values = server.values()
+    write_values(stage, server.values())
+
+
+def write_values(stage: Stage, values: dict[str, str]) -> None:
     for key, value in values.items():
         if key.startswith((CLAIM, CANDIDATES)):
             values[key] = json.dumps(json.loads(value) | {"host": HOST}, separators=(",", ":"))
     (stage.folder / "values").write_text(json.dumps(values, indent=0))
+
+
+def end_claim(stage: Stage) -> None:
+    """Writes the `values` after a planned stop. The claim then says that its job has ended."""
+    server = Etcd(stage)
+    detector = member(stage, server)
+    teach(detector, 5, Node("lab/up", detector))
+    claim_lead(stage, server).stop()
+    write_values(stage, server.values())
+
+
+def find_ended_claim(stage: Stage, values: dict[str, str]) -> dict[str, object]:
+    """The new process waits for no one. It runs the job with a higher token."""
+    server = Etcd(stage)
+    server.fill(values)
+    former_token = stage.start(f"lead --group lab --json {server.options}").json_line(node="up")["token"]
+    claim_lead(stage, server)
+    return {"the job has a higher token": int((stage.folder / "token").read_text()) > former_token}
 
 
 def find_claim(stage: Stage, values: dict[str, str], options: str) -> dict[str, object]:
