@@ -92,7 +92,7 @@ class Surroundings(unittest.TestCase):
     def test_a_job_has_each_variable_that_the_tests_read(self) -> None:
         sources = "".join(file.read_text() for file in ROOT.glob("Tests/*/**/*.swift") if ".build" not in file.parts)
         names = set(re.findall(r'environment(?:\[|Value\()"(PHI_(?!EVENT_|INCIDENT_)\w+)"', sources))
-        names -= {"PHI_KEY", "PHI_PYTHON", "PHI_TEST_KEYS"}  # the tests or tools/test set these
+        names -= {"PHI_ALL_TESTS", "PHI_KEY", "PHI_PYTHON", "PHI_TEST_KEYS"}  # the tests or tools/test set these
         self.assertIn("PHI_GOLDEN", names)
         environment = self.inherited(**dict.fromkeys(names, "7"))["environment"]
         self.assertEqual([name for name in names if environment.get(name) != "7"], [], "add them to TEST_VARIABLES")
