@@ -38,10 +38,21 @@ package struct DurableFile: Sendable {
 
     /// Returns when the contents are on the disk.
     package func write(_ contents: [UInt8]) throws(FileError) {
+        try writeWithoutFlush(contents)
+        try flush()
+    }
+
+    /// The contents then outlast a crash of the process. Call `flush` next, so that they outlast a power failure too.
+    /// A file in the layout `text` is flushed at once.
+    package func writeWithoutFlush(_ contents: [UInt8]) throws(FileError) {
         switch storage {
         case .text(let file): try file.write(contents)
         case .twoCopies(let copies): try copies.write(contents)
         }
+    }
+
+    package func flush() throws(FileError) {
+        if case .twoCopies(let copies) = storage { try copies.flush() }
     }
 }
 

@@ -6,7 +6,8 @@ import Synchronization
 /// The layout `twoCopies` of a `DurableFile`.
 ///
 /// Versions go in turn to `PATH.0` and `PATH.1`, and overwrite disk space that was reserved beforehand. Each has a checksum, a
-/// number, its size, and its bytes. The intact one with the higher number counts.
+/// number, its size, and its bytes. The intact one with the higher number counts. The turn passes only after a flush, so one copy is
+/// always on the disk.
 final class TwoCopies: Sendable {
     private let path: String
     /// That of the next version; nil until the files are read.
@@ -45,13 +46,24 @@ final class TwoCopies: Sendable {
             let body = writer.bytes + contents
             let file = openCopy(number, O_WRONLY | O_CREAT)
             defer { if file >= 0 { close(file) } }
-            guard file >= 0, writeAll(fingerprint(bytes: body).utf8 + body, to: file) == nil,
-                flushToDisk(file)
-            else { throw FileError(cannotWrite: name(number)) }
-            next = number &+ 1
+            guard file >= 0, writeAll(fingerprint(bytes: body).utf8 + body, to: file) == nil else {
+                throw FileError(cannotWrite: name(number))
+            }
+            next = number
             let room = Self.room(for: contents.count)
             if lseek(file, 0, SEEK_END) > room * 4 { _ = ftruncate(file, off_t(room)) }
             reserve(for: contents.count)
+        }
+    }
+
+    /// - Precondition: The last `write` has succeeded.
+    func flush() throws(FileError) {
+        try nextNumber.withLock { next throws(FileError) in
+            guard let number = next else { return }
+            let file = openCopy(number, O_WRONLY)
+            defer { if file >= 0 { close(file) } }
+            guard file >= 0, flushToDisk(file) else { throw FileError(cannotWrite: name(number)) }
+            next = number &+ 1
         }
     }
 

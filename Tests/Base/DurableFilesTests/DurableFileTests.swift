@@ -19,6 +19,17 @@ import Testing
         }
     }
 
+    @Test func `has unflushed contents after a crash, and keeps the flushed ones beside them`() throws {
+        let file = DurableFile(path: path, layout: .twoCopies)
+        try file.write([1])
+        let flushed = FileManager.default.contents(atPath: "\(path).0")
+        for contents: [UInt8] in [[2], [3]] {
+            try file.writeWithoutFlush(contents)
+            #expect(try DurableFile(path: path, layout: .twoCopies).read() == contents)
+            #expect(FileManager.default.contents(atPath: "\(path).0") == flushed)
+        }
+    }
+
     @Test(arguments: [0, 24, 32, 39, 41])
     func `gives the version before a torn one, and keeps it during the next write`(offset: UInt64) throws {
         func tear(_ copy: Int) throws {

@@ -14,7 +14,7 @@ extension Alerting {
         case request
     }
 
-    /// Write `saved` first. Then show the view, and tell the program and the receivers.
+    /// Write `saved` first. Then show the view, and tell the program and the receivers. Flush the file last.
     package struct Effects: Sendable {
         /// For the state folder.
         package var saved: [UInt8]?

@@ -6,13 +6,14 @@ import PhiRequests
 ///
 /// An `IncidentTracker` could report each change at once. But saving the incidents, and describing them, takes time in proportion to
 /// their nodes, and a zone that fails makes thousands of changes. So each such chore is followed by a rest, which is ten times as long
-/// as the chore took, and at most a second. Changes that come meanwhile share the next one.
+/// as the chore took, and at most a second. Changes that come meanwhile share the next one. In the rest after a save, no
+/// incident changes, because a crash would lose what was shown of that change.
 ///
 /// A detector and `phi watch --notify` both run it. After each `step`, carry out the effects, and then call `finishStep`.
 ///
 /// These always hold:
 ///
-/// - A change is saved before anyone is told of it, unless the last save is still followed by its rest, or has failed.
+/// - A change is saved before anyone is told of it, unless saving fails. Its flush comes afterwards, and causes no rest.
 /// - The view has the incidents of which the effects tell.
 /// - Each request is answered once, in order.
 /// - After a pause of the whole process, no incident opens for a second. Heartbeats that have waited may end suspicions by then.
@@ -112,15 +113,21 @@ package struct Alerting: Sendable {
     }
 
     /// The effects of the last step have been carried out.
+    /// - Parameters:
+    ///   - end: When all but the flush was done.
+    ///   - flushedAt: When the flush was done too.
     /// - Returns: A warning, if saving has begun to fail.
-    package mutating func finishStep(saveFailure: (any Error)?, at end: Instant) -> String? {
-        defer { expectedAt = max(nextStep, end) }
+    package mutating func finishStep(saveFailure: (any Error)?, at end: Instant, flushedAt: Instant) -> String? {
+        defer { expectedAt = max(nextStep, flushedAt) }
         let chores = exchange(&choresOfStep, with: [])
         for chore in chores { rests[chore] = end + min((end - now) * Self.restFactor, Self.tick) }
         if chores.contains(.advice) { rests[.advice] = max(now + Self.tick, endOfRest(after: .advice)) }
         guard chores.contains(.save) else { return nil }
         let hadFailed = exchange(&hasSaveFailed, with: saveFailure != nil)
-        guard let saveFailure else { return nil }
+        guard let saveFailure else {
+            resumption = max(resumption, endOfRest(after: .save))
+            return nil
+        }
         isSaved = false
         rests[.save] = now + Self.retryInterval
         return hadFailed ? nil : "\(saveFailure); incidents go on, and a restart may open some anew"

@@ -64,7 +64,7 @@ package struct IncidentLoop: ~Copyable {
 
     private mutating func carryOut(_ effects: Alerting.Effects, at now: Instant) {
         var saveFailure: (any Error)?
-        do { if let bytes = effects.saved { try file?.write(bytes) } } catch { saveFailure = error }
+        do { if let bytes = effects.saved { try file?.writeWithoutFlush(bytes) } } catch { saveFailure = error }
         for sentence in effects.warnings { host.warn(sentence) }
         host.carryOut(effects, showing: alerting.view, at: now)
         notifier.follow(effects)
@@ -72,6 +72,9 @@ package struct IncidentLoop: ~Copyable {
             answer.open = notifier.addingReceipts(to: answer.open)
             host.answer(requests, with: answer)
         }
-        if let warning = alerting.finishStep(saveFailure: saveFailure, at: clock.now) { host.warn(warning) }
+        let end = clock.now
+        do { if effects.saved != nil, saveFailure == nil { try file?.flush() } } catch { saveFailure = error }
+        let warning = alerting.finishStep(saveFailure: saveFailure, at: end, flushedAt: clock.now)
+        if let warning { host.warn(warning) }
     }
 }

@@ -60,10 +60,21 @@ struct FeedState: ~Copyable {
         }
         answer.verdicts = verdicts.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
         answer.alert = service.alerting.outlook(of: identity, explainedBy: answer)
-        guard answer.failure == nil, answer.job == nil else { return }
-        // A program that has died does not repeat its reason after a restart of the detector.
-        for case .transition(let change) in answer.verdicts where change.level == answer.levels.first?.name {
-            answer.failure = change.failure
+        if answer.failure == nil, answer.job == nil { answer.failure = publishedFailure(of: identity) }
+    }
+
+    /// The last reason that events give for a node's present verdict. A program that has died does not repeat its reason after a
+    /// restart of the detector.
+    func publishedFailure(of node: NodeIdentity) -> String? {
+        let topic = FeedTopic(level: levels[0].name, group: node.group, node: node.name)
+        guard let last = verdicts.lastTransition(on: topic),
+            case .transition(let change)? = try? EventMessage(last.unpacked)
+        else { return nil }
+        for case .notice(let notice) in verdicts.lastEvents(of: node, limit: ExplainAnswer.verdictLimit).reversed() {
+            guard change.to == .suspected, notice.place.sequence > last.sequence else { break }
+            let isReport = notice.meaning == .failureReported || notice.meaning == .probeFailed
+            if isReport, let reason = notice.reason { return reason }
         }
+        return change.failure
     }
 }

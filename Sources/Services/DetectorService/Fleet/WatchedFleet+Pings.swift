@@ -49,7 +49,7 @@ extension WatchedFleet {
         let isNews =
             status.pause == nil ? status.levels[0].verdict == .suspected : ping.reason?.text != failure(of: status)
         guard isNews else { return }
-        let reason = ping.reason?.text ?? "a run has failed"
+        let reason = ping.reason?.text ?? Ping.unknownFailure
         let node = ping.node.identity
         report(
             .runFailed(reason: reason, output: reason.hasSuffix(ping.output) ? nil : ping.output), of: node,
@@ -69,4 +69,9 @@ extension WatchedFleet {
         if let job = status.job { return job.failure }
         return status.identity.flatMap { failures.text(of: $0, after: status.lastArrival) }
     }
+}
+
+extension Ping {
+    /// What a notice says of a run that has given no reason.
+    static var unknownFailure: String { "a run has failed" }
 }

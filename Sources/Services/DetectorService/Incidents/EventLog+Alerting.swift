@@ -5,11 +5,17 @@ import PhiNotifications
 import PhiStateStore
 
 extension EventLog {
-    /// A snapshot has only transitions, so the notices with later evidence against the suspected nodes follow it.
+    /// A snapshot has only transitions, so the notices that amend the present suspicions follow it. The saved incidents may lack them:
+    /// a kill can come before the tracker has got a notice, and a node whose alert still waits is not saved.
     func snapshotForAlerting(at time: Timestamp) -> [Alerting.Input] {
-        [
-            .tracker(.snapshot(VerdictSnapshot(of: self, firstLevel: levels[0]))),
-            .tracker(.missedEvents(laterEvidence(againstNodesSuspectedAt: levels[0], at: time))),
+        let notices = laterEvidence(againstNodesSuspectedAt: levels[0], at: time)
+        var newLabels: [NodeIdentity: [String: String]] = [:]
+        for notice in notices where notice.meaning == .relabelled {
+            if let node = notice.node { newLabels[node] = notice.labels }
+        }
+        return [
+            .tracker(.snapshot(VerdictSnapshot(of: self, firstLevel: levels[0]))), .tracker(.labels(newLabels)),
+            .tracker(.missedEvents(notices)),
         ]
     }
 

@@ -41,16 +41,19 @@ extension VerdictSnapshot {
 extension EventLog {
     /// The notices that say what has happened to a node during its present suspicion, in order, as far as they still hold.
     ///
-    /// The node may be heard again or silent again, its connection may have closed, or its failure may have been reported.
+    /// These are the notices that amend verdicts. For example, a further run has failed, the node has other labels, or its connection
+    /// has closed.
     func laterEvidence(againstNodesSuspectedAt level: String, at time: Timestamp) -> [EventMessage] {
         var found: [EventMessage] = []
         // The nodes whose earlier notices are about a silence that has ended.
         var superseded: Set<NodeIdentity> = []
         for notice in notices(aboutNodesSuspectedAt: level).reversed() {
             let event = EventMessage.notice(notice)
-            guard let node = event.node, !superseded.contains(node) else { continue }
+            guard let node = event.node, event.amendsVerdicts else { continue }
+            let outlastsSilence = notice.meaning == .relabelled || notice.meaning == .runFailed
+            guard outlastsSilence || !superseded.contains(node) else { continue }
             if notice.meaning.isAboutWithheldTrust { superseded.insert(node) }
-            if notice.isEvidence(at: time) { found.append(event) }
+            if !notice.hasExpired(at: time) { found.append(event) }
         }
         return found.reversed()
     }
@@ -68,12 +71,8 @@ extension EventLog {
 }
 
 extension NoticeMessage {
-    fileprivate func isEvidence(at time: Timestamp) -> Bool {
-        switch meaning {
-        case .connectionClosed, .failureReported, .silentAgain: true
-        case .heardAgain(let seconds):
-            time.unixNanoseconds.subtractingSaturated(place.at.unixNanoseconds).seconds < seconds
-        default: false
-        }
+    fileprivate func hasExpired(at time: Timestamp) -> Bool {
+        guard case .heardAgain(let seconds) = meaning else { return false }
+        return time.unixNanoseconds.subtractingSaturated(place.at.unixNanoseconds).seconds >= seconds
     }
 }

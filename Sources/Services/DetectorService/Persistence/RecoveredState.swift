@@ -172,10 +172,15 @@ struct RecoveredState {
         let deadlines = NodeRecovery.RejoinDeadlines(
             now: now, soonest: now + reconnection, latest: now + max(reconnection, configuration.joinWithin))
         let nodes = NodeRecovery(kept.found, levels: detector.levels, expected: Set(configuration.expected + members))
-        let result = nodes.restore(
+        var result = nodes.restore(
             into: &detector, of: configuration.shard, from: kept.store, deadlines, civilOffset: clocks.civilOffset,
             logger: logger)
         forget(result.obsoleteChanges)
+        // A cluster has the pings themselves.
+        if configuration.cluster.name == nil {
+            let runs = UnsavedRuns(in: kept.found, firstLevel: configuration.levels[0].name)
+            result.unpersisted += runs.apply(to: &detector, at: clocks.time, into: &result.events)
+        }
         if detector.nodeCount == 0, kept.found.lastSequence == 0 {
             logger.info("state store created")
         } else {

@@ -141,6 +141,9 @@ struct OverviewSurvey: FleetSurvey {
                         glance, phi: node.phi, left: left, reason: node.reason, since: node.since)
                     row.threshold = node.levels[feed.levels[0].name]?.effectivePhi
                     row.failure = failure
+                    if failure == nil, glance.state == .suspected, node.runs == nil {
+                        row.failure = feed.publishedFailure(of: glance.identity)
+                    }
                     if condition == .down { row.isDown = true }
                     overview.nodes.append(row)
                 }

@@ -8,6 +8,7 @@ import PhiIncidents
 /// `IncidentLoop` and `Notifier` in virtual time, for a detector or a subscriber.
 final class AlertThreads {
     var inputs: DelayQueue<Alerting.Input>
+    var timeOfSave = Duration.zero
     private(set) var alerting: Alerting
     private(set) var reconciler: Reconciler
     private let files: AlertFiles?
@@ -68,7 +69,8 @@ final class AlertThreads {
         try fuse.burn()
         tell(effects)
         if effects.concernsReceivers { change(at: now) { $0.follow(effects, at: now, time: time) } }
-        _ = alerting.finishStep(saveFailure: saveFailure, at: now)
+        let end = effects.saved == nil ? now : now + timeOfSave
+        _ = alerting.finishStep(saveFailure: saveFailure, at: end, flushedAt: end)
     }
 
     // MARK: As `Notifier`

@@ -74,6 +74,7 @@ final class ServiceRun {
             configuration.incidentsOfDetector, as: cluster == nil ? .detector : .memberOfCluster, configuration.notify,
             files: configuration.alertFiles, inputs: DelayQueue(seed: random.next(), isPrompt: machine.isPrompt),
             fuse: fuse, seed: random.next(), at: now, time: clocks.time.civil)
+        alerts.timeOfSave = machine.timeOfWrite
         detection = try Detection(configuration, recovered, start, surroundings)
         feed = restored.feed
         stores = restored.stores
@@ -233,7 +234,9 @@ final class ServiceRun {
         }
         for case .nodes(let nodes) in effects.pages { learnedWrites += nodes.count }
         let hasCommit = !effects.commit.isEmpty || !effects.commitsOfJournal.isEmpty
-        if hasCommit || !effects.pages.isEmpty || !effects.pingAnswers.isEmpty { due.store = now }
+        if hasCommit || !effects.pages.isEmpty || !effects.pingAnswers.isEmpty {
+            due.store = min(due.store, now + machine.timeOfWrite)
+        }
         try fuse.burn()
         publish(effects)
         past.events += effects.availability

@@ -19,6 +19,8 @@ final class SimulatedMachine {
     var isCutFromNodes = false
     /// The state store then reports that it is lost.
     var isDiskFull = false
+    /// How long it takes to save the incidents, and to write to the tables of the state store. Set it before a start.
+    var timeOfWrite = Duration.zero
     /// The detectors of its cluster; nil without `listen`.
     var peers: (() -> [SimulatedService])?
     /// As `EtcdConnection.tokens`, over all runs on its state folder.
