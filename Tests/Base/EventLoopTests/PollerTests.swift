@@ -126,6 +126,7 @@ import Testing
         let identifier = Mutex<pthread_t?>(nil)
         let outcome = Mutex<[Result<Int, ZeroMQError>]>([])
         let isDone = Atomic(false)
+        let interruptionsOfFirstWait = Mutex<Int?>(nil)
         let thread = try SocketThread(name: "interrupted") {
             var signals = sigset_t()
             sigemptyset(&signals)
@@ -133,6 +134,7 @@ import Testing
             pthread_sigmask(SIG_UNBLOCK, &signals, nil)  // test threads block it, and new threads inherit that
             identifier.withLock { $0 = pthread_self() }
             let timeUp = wait(for: wakeUp, timeoutMilliseconds: 50)
+            interruptionsOfFirstWait.withLock { $0 = interruptions.load(ordering: .relaxed) }
             let woken = wait(for: wakeUp, timeoutMilliseconds: nil)
             outcome.withLock { $0 = [timeUp, woken] }
             isDone.store(true, ordering: .releasing)
@@ -140,11 +142,13 @@ import Testing
         let start = ContinuousClock.now
         while !isDone.load(ordering: .acquiring), ContinuousClock.now - start < .milliseconds(eventTimeout) {
             if let identifier = identifier.withLock({ $0 }) { pthread_kill(identifier, SIGUSR1) }
-            // The first wait lasts 50 ms. Continue long after it, so that signals interrupt the second wait too.
-            if ContinuousClock.now - start > .milliseconds(100), interruptions.load(ordering: .relaxed) > 100 {
+            // Continue after the first wait, so that signals interrupt the second wait too.
+            if let count = interruptionsOfFirstWait.withLock({ $0 }),
+                interruptions.load(ordering: .relaxed) > count + 100
+            {
                 wakeUp.signal()
             }
-            sched_yield()
+            usleep(100)
         }
         wakeUp.signal()
         thread.join()

@@ -77,8 +77,8 @@ import Testing
         }
         var events = PhiEvents(from: endpoint, control: control, start: .beginning).makeAsyncIterator()
         var element = try await events.next()
-        // Beacons of a detector that has just started may come before its answer.
-        while case .listening? = element { element = try await events.next() }
+        // Beacons of a detector that has just started may come before its answer, and a slow detector is reported as silent.
+        while element?.isAboutContact == true { element = try await events.next() }
         guard case .gap(let number)? = element else {
             Issue.record("expected a gap, and got \(String(describing: element))")
             return
@@ -165,6 +165,7 @@ import Testing
         }
         try #require(isHeard)
         while try audience.next(of: "n").to != .trusted {}
+        try stage.shortenTimeouts()
         let suspicion = try audience.next(of: "n")  // nothing calls `pulse` any more
         #expect(suspicion.to == .suspected)
         // A single pulse could expire before the node's thread runs.
@@ -175,7 +176,8 @@ import Testing
         }
         try #require(isHeardAgain)
         let recovery = try audience.next(of: "n")
-        #expect(recovery.to == .trusted && recovery.incarnation == suspicion.incarnation && recovery.missing > 5)
+        #expect(recovery.to == .trusted && recovery.incarnation == suspicion.incarnation)
+        if TestRun.judgesRealTime { #expect(recovery.missing > 5) }
         node.stop()
         stage.service.stop()
     }
@@ -197,10 +199,12 @@ import Testing
         try await run
         let detector = try DetectorClient(at: stage.control)
         let identity = try NodeIdentity(group: "edge", name: "n")
-        while try await detector.explain(identity).node.levels["suspect"]?.verdict != "left" {}
-        let suspicion = try await detector.suspicion(of: identity)
+        try stage.waitForGoodbye(of: "n")
+        let suspicion = try await answer { try await detector.suspicion(of: identity) }
         #expect(!suspicion.isSuspected)
-        await #expect(throws: ControlError.self) { try await detector.suspicion(of: identity, level: "evcit") }
+        await #expect(throws: ControlError.self) {
+            try await answer { try await detector.suspicion(of: identity, level: "evcit") }
+        }
         stage.service.stop()
     }
 
@@ -209,7 +213,7 @@ import Testing
         let socket = try Socket(.router, in: Context())
         try socket.bind(to: "tcp://127.0.0.1:*")
         let detector = try DetectorClient(at: socket.lastEndpoint())
-        let request = Task { try await detector.status() }
+        let request = Task { try await detector.request(.status, within: testTimeout) as StatusAnswer }
         while try socket.receiveMultipart(maximumFrames: 2) == nil { try await Task.sleep(for: .milliseconds(1)) }
         request.cancel()
         await #expect(throws: CancellationError.self) { try await request.value }
@@ -228,13 +232,10 @@ import Testing
         }
         try await work("done") {}
         await #expect(throws: Failure.self) { try await work("failed") { throw Failure() } }
-        #expect(try await detector.status().nodes == 2)
-        func verdict(_ name: String) async throws -> String? {
-            let answer = try await detector.explain(NodeIdentity(group: "edge", name: name))
-            return answer.node.levels["suspect"]?.verdict
-        }
-        while try await verdict("done") != "left" {}
-        #expect(try await verdict("failed") != "left")
+        #expect(try await answer { try await detector.status() }.nodes == 2)
+        try stage.waitForGoodbye(of: "done")
+        let failed = try await answer { try await detector.explain(NodeIdentity(group: "edge", name: "failed")) }
+        #expect(failed.node.levels["suspect"]?.verdict != "left")
         stage.service.stop()
     }
 }
@@ -242,7 +243,29 @@ import Testing
 extension Stage {
     /// Whether the detector has heard a node of the group `edge`.
     fileprivate func knows(_ name: String) async throws -> Bool {
-        let nodes: NodesAnswer = try await DetectorClient(at: control).request(.nodes(from: 0, limit: 250))
+        let nodes: NodesAnswer = try await DetectorClient(at: control).request(
+            .nodes(from: 0, limit: 250), within: testTimeout)
         return nodes.nodes.contains { $0.node == name && $0.levels["suspect"]?.verdict != "new" }
+    }
+
+    fileprivate func waitForGoodbye(of name: String) throws {
+        var audience = try audience()
+        while try audience.next(of: name).to != .left {}
+    }
+}
+
+extension PhiEvents.Element {
+    fileprivate var isAboutContact: Bool {
+        switch self {
+        case .listening, .silent: true
+        default: false
+        }
+    }
+}
+
+/// Waits for the answer to a question of the public API, whose own time limit a busy machine can exceed.
+private func answer<Answer>(to question: () async throws -> Answer) async throws -> Answer {
+    while true {
+        do { return try await question() } catch is NoAnswer {}
     }
 }

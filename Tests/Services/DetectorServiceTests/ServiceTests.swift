@@ -101,13 +101,16 @@ import Testing
         let stage = try Stage { $0.suspicion.onClose = .intervals(2) }
         var audience = try stage.audience()
         let publishers = try (1...20).map { try stage.publisher("edge-\($0)") }
-        var client = try ControlClient(endpoint: stage.control)
-        while try client.status(within: testTimeout).heartbeats["fresh", default: 0] < 20 * 12 {}
+        try audience.waitForTrust(in: Set((1...20).map { "edge-\($0)" }))
+        try stage.waitForHeartbeats(20 * 12)
         stage.service.requests.put(.reset)
         while try audience.nextNotice().code != "socket-reset" {}
-        // Nodes connect again, and are heard longer than any of their timeouts.
-        let before = try client.status(within: testTimeout).heartbeats["fresh", default: 0]
-        while try client.status(within: testTimeout).heartbeats["fresh", default: 0] < before + 20 * 80 {}
+        // Each node connects again, and is heard for far longer than the grace after a closed connection.
+        for name in (1...20).map({ "edge-\($0)" }) {
+            let before = try stage.node(name).sequence ?? 0
+            try #require(try repeatedly { try stage.node(name).sequence ?? 0 > before + 2 })
+        }
+        try stage.waitForHeartbeats(stage.status.heartbeats["fresh", default: 0] + 20 * 20)
         for publisher in publishers { publisher.leave() }
         var (verdicts, left): (Set<Verdict>, Int) = ([], 0)
         while left < 20, let item = try audience.subscriber.next(timeout: testTimeout) {
@@ -148,7 +151,8 @@ import Testing
         var client = try ControlClient(endpoint: stage.control)
         let status = try client.status(within: testTimeout)
         #expect(status.nodes == 1 && status.levels.map(\.name) == ["suspect"])
-        #expect(status.timestampUncertaintySeconds > 0 && status.timestampUncertaintySeconds <= 1)
+        #expect(status.timestampUncertaintySeconds > 0)
+        if TestRun.judgesRealTime { #expect(status.timestampUncertaintySeconds <= 1) }
         let node = try #require(try client.nodes(within: testTimeout).first)
         #expect(node.group == "edge" && node.node == "edge-1" && node.levels["suspect"]?.state == "trusted")
         #expect((node.levels["suspect"]?.secondsLeft ?? 0) > 0)

@@ -18,11 +18,11 @@ struct Stage {
     var heartbeats: Endpoint { service.endpoints.heartbeats[0] }
     var control: Endpoint { service.endpoints.control[0] }
 
-    /// For nodes that run in real time. A busy machine must not cause suspicions, so the timeout is 57 intervals.
-    /// Tests of timeouts use `VirtualStage`.
+    /// For nodes that run in real time. A busy machine must not cause suspicions, so the timeout is 560 intervals.
+    /// A test that needs a suspicion calls `shortenTimeouts`. Tests of timeouts use `VirtualStage`.
     static var patientConfiguration: ServiceConfiguration {
         var configuration = ServiceConfiguration()
-        configuration.model = DetectorSpec(NormalModel.Parameters(floor: 10))
+        configuration.model = DetectorSpec(NormalModel.Parameters(floor: 100))
         configuration.policies = PolicyTable(levels: [.suspect(.phi(8))])
         configuration.suspicion.onClose = .never  // the default of a baseline detector
         configuration.incidents.after = .seconds(86_400)  // so that a slow machine adds no events
@@ -53,14 +53,14 @@ struct Stage {
         return try HeartbeatPublisher(configuration)
     }
 
-    /// The number of events in this range, without reports of the service's own pauses.
+    /// The number of events in this range, without those that the speed of the machine decides.
     func countEvents(after first: UInt64, through last: UInt64) throws -> Int {
         var client = try ControlClient(endpoint: control)
         var request = ControlFrame(id: 0, action: "events")
         request.since = first
         let answer: EventsAnswer<EventMessage> = try client.request(request, within: testTimeout)
         return answer.events.count { event in
-            if case .notice(let notice) = event, notice.code == "detector-paused" { return false }
+            if case .notice(let notice) = event, notice.isAboutSpeed { return false }
             if event.isAboutMachine { return false }
             return event.place.sequence <= last
         }
@@ -99,8 +99,12 @@ struct Audience: ~Copyable {
 }
 
 extension NoticeMessage {
-    /// Whether the detector started, stopped, or was paused, as it may be at any time on a busy machine.
-    var isAboutRun: Bool { ["detector-started", "detector-stopped", "detector-paused"].contains(code) }
+    /// Whether the detector started, stopped, or was slow.
+    var isAboutRun: Bool { code == "detector-started" || code == "detector-stopped" || isAboutSpeed }
+    /// Such a notice may come at any time on a busy machine.
+    var isAboutSpeed: Bool {
+        ["detector-paused", "overloaded", "caught-up", "feed-behind", "feed-caught-up"].contains(code)
+    }
     /// Such a notice follows a suspicion whenever the kernel has answered.
     var isAboutMachine: Bool { code.hasPrefix("host-") }
 }
@@ -122,10 +126,19 @@ extension Stage {
             .node(try NodeIdentity(group: "edge", name: name)), within: testTimeout)
         return try #require(answer.nodes.first)
     }
-    /// Waits until the service has `samples` samples of the node; without a number, until it has one more than now.
-    func waitForSamples(_ name: String, until samples: Int? = nil) throws {
-        let enough = try samples ?? node(name).samples + 1
-        try #require(try repeatedly { try node(name).samples >= enough }, "\(name) was not heard often enough")
+    /// Waits until this run of the service has accepted so many heartbeats.
+    func waitForHeartbeats(_ count: Int64) throws {
+        var client = try ControlClient(endpoint: control)
+        let areHeard = try repeatedly {
+            try client.status(within: testTimeout).heartbeats["fresh", default: 0] >= count
+        }
+        try #require(areHeard, "the service has not got \(count) heartbeats")
+    }
+    /// From now on, a silent node is soon suspected. On a busy machine, a living one may be suspected too.
+    func shortenTimeouts() throws {
+        var client = try ControlClient(endpoint: control)
+        let request = TuneRequest(level: "suspect", policy: try Policy(parsing: "timeout=1s"), scope: .everyone)
+        let _: TuneAnswer = try client.request(.tune(request), within: testTimeout)
     }
     /// A node's timeout and the time left until its deadline, in seconds.
     func timeLeft(of name: String) throws -> (usual: Double, left: Double) {

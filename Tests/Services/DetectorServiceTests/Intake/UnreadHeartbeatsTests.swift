@@ -41,6 +41,7 @@ import Testing
         while try audience.next(of: "edge-1").to != .trusted {}
         isStuck.isSet.store(true, ordering: .relaxed)
         publisher.stop()
+        try stage.shortenTimeouts()
         var isOverloaded = false
         while !isOverloaded {
             guard case .event(let event, _) = try #require(try audience.subscriber.next(timeout: testTimeout)) else {

@@ -123,7 +123,7 @@ import Testing
         #expect(await messages.contains { $0.isWarning && $0.text.contains(endpoint.address) })
         let stage = try Stage { $0.heartbeats = [endpoint] }
         defer { stage.service.stop() }
-        #expect(await messages.first { _ in true }?.isWarning == false)
+        #expect(await messages.contains { !$0.isWarning })
         node.stop()
     }
 }

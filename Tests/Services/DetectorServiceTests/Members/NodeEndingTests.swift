@@ -68,6 +68,7 @@ import Testing
             pulseTimeout: pulseTimeout)
         repeat { node.pulse() } while await !node.waitUntilKnown(within: .milliseconds(50))
         try? await life(node)
+        if pulseTimeout != nil { try stage.shortenTimeouts() }
         let events = PhiEvents(from: stage.service.endpoints.events[0], control: stage.control, start: .beginning)
         for try await case .transition(let change) in events where !change.to.isUp { return change }
         throw CancellationError()

@@ -47,7 +47,7 @@ import Testing
         #expect(try historian.next(of: "edge-1").to == .learning)
         #expect(try historian.next(of: "edge-1") == before)
         // The service would miss the goodbye before the node has reconnected.
-        try second.waitForSamples("edge-1")
+        try second.waitForHeartbeats(1)
         node.leave()
         let after = try audience.next(of: "edge-1")
         #expect(after.to == .left && after.from == .trusted && after.place.epoch == before.place.epoch)
@@ -137,14 +137,18 @@ import Testing
         #expect(try third.node("edge-4").pause == nil)
         let pattern = NodeTarget.all(NodeSelection(patterns: [try NodePattern("edge-*")]))
         for publisher in [node, late, new, newest] { publisher.stop() }
-        client = try ControlClient(endpoint: third.control)
+        // A heartbeat that is still on its way would bring its node back, but it does not reach the next run.
+        third.service.stop()
+
+        let fourth = try site.start()
+        client = try ControlClient(endpoint: fourth.control)
         let forgotten: SelectionAnswer = try client.request(.forget(pattern), within: testTimeout)
         #expect(forgotten.nodes == 4)
         let error = #expect(throws: ControlError.self) {
             let _: SelectionAnswer = try client.request(.forget(pattern), within: testTimeout)
         }
         #expect(error?.code == .noMatch)
-        third.service.stop()
+        fourth.service.stop()
     }
 
     @Test func `that starts in a maintenance window is in it`() throws {
@@ -209,7 +213,7 @@ import Testing
         second.service.stop()
 
         let third = try restart()
-        try third.waitForSamples("living")
+        try third.waitForHeartbeats(2)
         #expect(try third.countEvents(after: last, through: third.status.sequence) == 2)  // it stopped, and started
         living.stop()
         third.service.stop()
@@ -253,7 +257,9 @@ import Testing
         let node = try first.publisher("edge-1")
         var audience = try first.audience()
         try audience.waitForTrust(in: ["edge-1"])
-        node.stop()
+        // No heartbeat follows a goodbye, so none can bring the node back.
+        node.leave()
+        while try audience.next(of: "edge-1").to != .left {}
         var client = try ControlClient(endpoint: first.control)
         let identity = try NodeIdentity(group: "edge", name: "edge-1")
         let _: ForgetAnswer = try client.request(.forget(.node(identity)), within: testTimeout)
@@ -272,8 +278,10 @@ import Testing
     @Test func `reports its state store`() throws {
         let site = try Site()
         let stage = try site.start()
-        let store = try #require(try stage.status.stateStore)
-        #expect(store == StatusAnswer.StateStoreStatus(folder: "\(site.folder.path)/state", events: 1, lost: nil))
+        let status = try stage.status
+        let folder = "\(site.folder.path)/state"
+        #expect(status.stateStore == StatusAnswer.StateStoreStatus(folder: folder, events: status.sequence, lost: nil))
+        #expect(try stage.countEvents(after: 0, through: status.sequence) == 1)
         stage.service.stop()
         let withoutStore = try Stage()
         #expect(try withoutStore.status.stateStore == nil)
