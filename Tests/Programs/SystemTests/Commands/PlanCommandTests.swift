@@ -49,7 +49,7 @@ extension SystemTests {
                 let rows = (0..<200).map { "a,\($0),,\($0 * 200_000_100)" }
                 try bed.write((["node,seq,sent_ns,arrival_ns"] + rows).joined(separator: "\n") + "\n", to: "day.csv")
                 let plan = try bed.phi(
-                    ["plan", "day.csv", "--detector", "fixed,timeout=600ms", "--json"] + Self.quick)
+                    ["plan", "day.csv", "--detector", "fixed,timeout=600ms", "--nodes", "20", "--json"] + Self.quick)
                 #expect(try await plan.exit() == 0, "\(plan.errors)")
                 let line = try #require(plan.output.first)
                 let answer = try #require(
