@@ -160,10 +160,12 @@ extension SystemTests {
             for json in [[], ["--json"]] {
                 try await TestBed.run { bed in
                     let (control, _) = try await bed.cannedControl("{\"error\":\(error)}")
-                    let program = try bed.phi(["explain", "a/b", "--control", control] + json)
+                    let program = try bed.command(["explain", "a/b"] + json, at: control)
                     #expect(try await program.exit() == status)
-                    #expect(program.output == [] && program.errors.count == 1)
-                    for word in words { #expect(program.errors.first?.contains(word) == true, "\(program.errors)") }
+                    #expect(program.output == [] && program.errorsWithoutDelay.count == 1)
+                    for word in words {
+                        #expect(program.errorsWithoutDelay.first?.contains(word) == true, "\(program.errors)")
+                    }
                 }
             }
         }
@@ -171,10 +173,10 @@ extension SystemTests {
         @Test func `reports a reply that it cannot decode`() async throws {
             try await TestBed.run { bed in
                 let (control, _) = try await bed.cannedControl(#"{"ok":{"node":5}}"#)
-                let program = try bed.phi("forget", "a/b", "--control", control)
+                let program = try bed.command("forget", "a/b", at: control)
                 #expect(try await program.exit() == 2)
                 #expect(
-                    program.errors == [
+                    program.errorsWithoutDelay == [
                         "phi: invalid reply from \(control) to the request \"forget\": this version of phi cannot read it"
                     ])
             }
@@ -185,10 +187,15 @@ extension SystemTests {
         ) async throws {
             try await TestBed.run { bed in
                 let (control, service) = try await bed.cannedControl("{\"ok\":\(answer)}")
-                let program = try bed.phi(line.split(separator: " ").map(String.init) + ["--control", control])
+                let arguments = line.split(separator: " ").map(String.init)
+                // Where it shows policies as text, the command refuses --timeout, which a user may have meant as a policy.
+                let showsPolicies = line == "tune" || line.hasPrefix("tune --node")
+                let program =
+                    try showsPolicies
+                    ? bed.phi(arguments + ["--control", control]) : bed.command(arguments, at: control)
                 #expect(try await program.exit() == 0, "\(program.errors)")
                 #expect(program.output == lines)
-                #expect(program.errors == [])
+                #expect(program.errorsWithoutDelay == [])
                 #expect(try await service.line("the request") == request)
             }
         }

@@ -10,17 +10,19 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let first = try await bed.detector("--state", bed.path("state"))
                 let watch = try await bed.watch(first)
+                let start = ContinuousClock.now
                 _ = try await bed.swarm("web", of: 50, every: "250ms", to: first, seenBy: watch)
-                let node = try bed.beat("n", to: first)
+                let seconds = Int((.now - start).components.seconds)
+                let node = try bed.failingNode("n", to: first)
                 try await watch.transition(of: "n", to: .trusted)
-                node.crash()
+                node.signal(SIGUSR1)
                 try await watch.transition(of: "n", to: .suspected)
                 first.program.terminate()
                 #expect(try await first.program.exit() == 0)
                 let second = try await bed.detector("--state", bed.path("state"))
 
                 func history(_ arguments: String..., exit: Int32 = 0) async throws -> [String] {
-                    let program = try bed.phi(["history", "--control", second.control] + arguments)
+                    let program = try bed.command(["history"] + arguments, at: second.control)
                     #expect(try await program.exit() == exit, "\(program.errors)")
                     return program.output
                 }
@@ -32,7 +34,7 @@ extension SystemTests {
                 #expect(all.count { $0.contains("detector-stopped") } == 1)
                 // Two events for each of 50 nodes, in some seconds.
                 let joins = all.filter { $0.contains("group web") && $0.contains("first heartbeats") }
-                #expect((1...20).contains(joins.count))
+                #expect((1...seconds + 2).contains(joins.count))
                 #expect(!all.contains { $0.contains("web/") })
 
                 #expect(try await history("--node", "lab/*", "--level", "suspect").count == 1)
@@ -53,7 +55,7 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 _ = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
-                let program = try bed.phi("history", "--json", "--control", detector.control)
+                let program = try bed.command("history", "--json", at: detector.control)
                 #expect(try await program.exit() == 0)
                 let joins = program.output.filter { $0.contains("first_heartbeats") && $0.contains("lab") }
                 #expect(!joins.isEmpty && program.output.contains { $0.contains("detector-started") })

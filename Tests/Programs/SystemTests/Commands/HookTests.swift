@@ -34,6 +34,7 @@ extension SystemTests {
                 _ = try await first.note("up to date") { $0.hasPrefix("up to date") }
                 let swarm = try await bed.swarm("web", of: nodes, every: "250ms", to: detector, seenBy: subscriber)
                 swarm.signal(SIGSTOP)
+                try detector.setTimeout(.seconds(1), for: .everyone)
                 var (present, done) = (first, 0)
                 for _ in 0..<stops {
                     let next = min(nodes - 1, done + Int.random(in: 1...max(1, nodes / stops), using: &random))
@@ -67,7 +68,8 @@ extension SystemTests {
                 let detector = try await bed.detector()
                 let watch = try bed.hooks(
                     detector, Self.hook + #"; [ "$PHI_EVENT_TO" = learning ] && [ "$PHI_EVENT_ATTEMPT" = 2 ]"#,
-                    "--retry", "1", "--on-failure", "echo $PHI_EVENT_TO >> failed", "--level", "suspect")
+                    "--retry", "1", "--on-failure", "echo $PHI_EVENT_TO >> failed", "--level", "suspect", "--kind",
+                    "transition")
                 _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
                 _ = try bed.beat("n", to: detector)
                 try await eventually("the last command ran") { bed.lines("failed") == ["trusted"] }
@@ -139,18 +141,20 @@ extension SystemTests {
                 for name in TestBed.exampleHooks {
                     let server = try bed.python(.own("hook_receiver"), "2")
                     let ready = try await server.note("ready") { $0.hasPrefix("ready ") }
-                    let script = "URL=\(ready.dropFirst(6)) TIMEOUT=1 \(TestBed.root)/examples/hooks/\(name)"
+                    // On a busy machine, a short limit would also end requests that the server has accepted.
+                    let limit = TestRun.judgesRealTime ? 1 : 20
+                    let script = "URL=\(ready.dropFirst(6)) TIMEOUT=\(limit)  \(TestBed.root)/examples/hooks/\(name)"
                     let watch = try bed.hooks(detector, script, "--retry", "9", "--level", "suspect")
                     _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
                     servers.append(server)
                     watches.append(watch)
                 }
                 #expect(servers.count == 4)
-                let node = try bed.beat("n", to: detector)
+                let node = try bed.failingNode("n", to: detector)
                 for server in servers {
                     try await eventually("the server accepted the node's first event") { server.output.count >= 1 }
                 }
-                node.crash()
+                node.signal(SIGUSR1)
                 for (server, watch) in zip(servers, watches) {
                     try await eventually("the server accepted the suspicion") {
                         server.output.contains { $0.contains("suspected") && $0.contains("lab") }
@@ -178,7 +182,8 @@ extension TestBed {
     fileprivate func hooks(_ detector: RunningDetector, _ command: String, _ more: String...) throws -> RunningProgram {
         try phi(
             [
-                "watch", "--json", "--from", detector.events, "--control", detector.control, "--for", "5m", "--exec",
+                "watch", "--json", "--from", detector.events, "--control", detector.control, "--for", Self.lifetime,
+                "--exec",
                 command,
             ]
                 + more)

@@ -14,7 +14,8 @@ extension SystemTests {
                     after: preparation,
                     ["watch", "--from", detector.events, "--control", detector.control, "--exec", hook]
                         + ["--start", "beginning", "--to", "learning", "--level", "suspect"])
-                _ = try bed.phi("swarm", "--to", detector.heartbeats, "--nodes", "120", "--every", "1s", "--for", "5m")
+                _ = try bed.phi(
+                    "swarm", "--to", detector.heartbeats, "--nodes", "120", "--every", "1s", "--for", TestBed.lifetime)
                 try await eventually("each node had its command") { Set(bed.pages).count == 120 }
                 watch.terminate()
                 #expect(try await watch.exit() == 0)
@@ -25,18 +26,18 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let feed = try await bed.watch(detector)
-                let node = try bed.beat("n", to: detector)
+                let node = try bed.failingNode("n", to: detector)
                 try await feed.transition(of: "n", to: .trusted)
-                node.crash()
+                node.signal(SIGUSR1)
                 try await feed.transition(of: "n", to: .suspected)
                 let first = try bed.pager(detector)
                 try await eventually("the page") { bed.pages.last == "n suspected" }
                 _ = try await first.note("up to date") { $0.hasPrefix("up to date") }
-                #expect(try await bed.phi("pause", "lab/n", "--for", "1h", "--control", detector.control).exit() == 0)
+                #expect(try await bed.command("pause", "lab/n", "--for", "1h", at: detector.control).exit() == 0)
                 try await eventually("its end") { bed.pages.last == "n left" }
                 first.terminate()
                 #expect(try await first.exit() == 0)
-                #expect(try await bed.phi("resume", "lab/n", "--control", detector.control).exit() == 0)
+                #expect(try await bed.command("resume", "lab/n", at: detector.control).exit() == 0)
                 _ = try bed.pager(detector)
                 try await eventually("the second page") { bed.pages.last == "n suspected" }
             }

@@ -29,11 +29,14 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try bed.phiAsInit([
-                    "watch", "--from", detector.events, "--control", detector.control, "--jobs", "8",
+                    "watch", "--from", detector.events, "--control", detector.control, "--jobs", "8", "--kind",
+                    "transition",
                     "--exec", "\(Self.orphan); exit 3", "--on-failure", "echo failed $PHI_EVENT_NODE",
                 ])
                 _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
-                try bed.phi("swarm", "--to", detector.heartbeats, "--nodes", "30", "--every", "300ms")
+                try bed.phi(
+                    "swarm", "--to", detector.heartbeats, "--nodes", "30", "--every", "300ms", "--for", TestBed.lifetime
+                )
                 try await eventually("the hook of each node has failed") {
                     Set(watch.errors.filter { $0.hasPrefix("failed ") }).count == 30
                 }

@@ -10,8 +10,10 @@ extension SystemTests {
         /// Walks one node through its states, and compares all answers with the published events.
         @Test func `is the same in all answers, and begins with its event`() async throws {
             try await TestBed.run { bed in
+                // An open incident would change the exit status.
+                try bed.write("incidents: {after: 1h}", to: "phi.yaml")
                 func detector() async throws -> RunningDetector {
-                    try await bed.detector("--state", bed.path("state"), "--level", "suspect=phi=6")
+                    try await bed.detector("--state", bed.path("state"), "--config", "phi.yaml")
                 }
                 let first = try await detector()
                 let watch = try await bed.watch(first)
@@ -20,7 +22,7 @@ extension SystemTests {
                 try await bed.expect("trusted", since: trust, of: first)
 
                 node.signal(SIGSTOP)
-                let suspicion = try await watch.transition(of: "n", to: .suspected)
+                let suspicion = try await first.suspicion(of: "n", seenBy: watch)
                 let suspected = try await bed.expect("suspected", since: suspicion, of: first, exit: 1)
                 #expect(suspected.cause == "timeout" && suspected.missing > 0 && suspected.late == false)
                 _ = try await bed.request(first, "tune", "suspect=phi=5") as TuneAnswer
@@ -47,17 +49,17 @@ extension SystemTests {
 
         @Test func `is held while its whole group is silent`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                try bed.write("hold: {max_duration: 1h}", to: "phi.yaml")
+                let detector = try await bed.detector("--config", "phi.yaml")
                 let watch = try await bed.watch(detector)
                 let nodes = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--group", "lab", "--nodes", "20", "--every", "200ms")
+                    "swarm", "--to", detector.heartbeats, "--group", "lab", "--nodes", "20", "--every", "200ms",
+                    "--for", TestBed.lifetime)
                 let last = try await watch.transition(of: "node-20", to: .trusted)
                 // Each node is heard ten times before its silence is evidence.
-                try await eventually("enough heartbeats") {
-                    let answer: NodesAnswer = try detector.request(.nodes(from: 0, limit: 100))
-                    return answer.nodes.count == 20 && answer.nodes.allSatisfy { $0.samples > 10 }
-                }
+                try await detector.waitForHeartbeats(20 * 13)
                 nodes.signal(SIGSTOP)
+                try detector.setTimeout(.seconds(1), for: .everyone)
                 _ = try await watch.notice("begins")
                 try await eventually("all nodes are overdue") {
                     let answer: NodesAnswer = try detector.request(.nodes(from: 0, limit: 100))
@@ -66,6 +68,8 @@ extension SystemTests {
                 let held = try await bed.expect("held", since: nil, of: detector, node: "node-20", exit: 1)
                 #expect(held.levels["suspect"]?.verdict == "trusted" && (held.since ?? last.place.at) > last.place.at)
                 nodes.signal(SIGCONT)
+                try await watch.notice("released")
+                try detector.setTimeout(nil, for: .everyone)
                 try await eventually("trusted again") {
                     let answer: NodesAnswer = try detector.request(.nodes(from: 0, limit: 100))
                     return answer.nodes.allSatisfy { $0.state == "trusted" }
@@ -95,7 +99,7 @@ extension SystemTests {
                 let nodes = try ["db-2", "db-10"].map { try bed.beat($0, to: detector) }
                 for name in ["db-2", "db-10"] { try await watch.transition(of: name, to: .trusted) }
                 func lines(_ arguments: String..., exit: Int32 = 0) async throws -> [String] {
-                    let status = try bed.phi(["status", "--control", detector.control] + arguments)
+                    let status = try bed.command(["status"] + arguments, at: detector.control)
                     #expect(try await status.exit() == exit, "\(status.errors)")
                     return status.output
                 }
@@ -107,7 +111,7 @@ extension SystemTests {
                 #expect(try await lines("--group", "other", exit: 1).contains { $0.hasPrefix("group ") } == false)
 
                 nodes[1].signal(SIGSTOP)
-                try await watch.transition(of: "db-10", to: .suspected)
+                try await detector.suspicion(of: "db-10", seenBy: watch)
                 let suspected = try await lines(exit: 1)
                 #expect(suspected.contains { $0.hasPrefix("lab/db-10 ") && $0.contains("suspected, since ") })
                 #expect(suspected.last == "group lab: 2 nodes, 1 suspected, 1 trusted")
@@ -137,7 +141,7 @@ extension TestBed {
         _ state: String, since event: TransitionMessage?, of detector: RunningDetector, node name: String = "n",
         exit: Int32 = 0
     ) async throws -> NodesAnswer.Node {
-        let status = try phi("status", "--json", "--control", detector.control)
+        let status = try command("status", "--json", at: detector.control)
         #expect(try await status.exit() == exit, "\(status.output) \(status.errors)")
         let report = try JSONDecoder().decode(StatusReport.self, from: Data(status.output.joined().utf8))
         let node = try #require(report.nodes.first { $0.node == name })

@@ -37,6 +37,7 @@ extension SystemTests {
                 for (node, program, status) in cases {
                     let beat = try bed.hourlyBeat(node, to: detector, program)
                     #expect(try await beat.exit() == status, "\(node)")
+                    guard try await beat.wasHeardInShortLife() else { continue }
                     let suspicion = try await watch.transition(of: node, to: .suspected)
                     let cause = [
                         0: "no one has stopped it", 137: "SIGKILL", 143: "SIGTERM", 3: "exit status 3",
@@ -62,7 +63,7 @@ extension SystemTests {
                 first.program.terminate()
                 #expect(try await first.program.exit() == 0)
                 let second = try await bed.detector("--state", bed.path("state"))
-                let explain = try bed.phi("explain", "lab/n", "--control", second.control)
+                let explain = try bed.command("explain", "lab/n", at: second.control)
                 _ = try await explain.exit()
                 #expect(explain.output.contains("Reported failure: exit status 3."), "\(explain.output)")
             }
@@ -166,8 +167,9 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
-                let program =
-                    "trap '' TERM; until [ -e end ]; do sleep 0.05; done; (kill -TERM $PPID &); exit \(status)"
+                // A signal that comes after the end of the program has a tenth of a second.
+                let stop = TestRun.judgesRealTime ? "(kill -TERM $PPID &)" : "kill -TERM $PPID"
+                let program = "trap '' TERM; until [ -e end ]; do sleep 0.05; done; \(stop); exit \(status)"
                 let beat = try bed.hourlyBeat("n", to: detector, ["--", "sh", "-c", program])
                 try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
                 try bed.write("", to: "end")

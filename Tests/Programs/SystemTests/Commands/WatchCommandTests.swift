@@ -38,22 +38,16 @@ extension SystemTests {
         @Test func `reports which commands failed and how, and exits with 1`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
-                // The limit of 3 s leaves the other commands enough time on a busy machine.
-                let hook = "case $PHI_EVENT_TO in learning) exit 3;; trusted) kill -9 $$;; left) exec sleep 1000;; esac"
-                let watch = try await bed.watch(detector, running: hook, "--exec-timeout", "3s")
-                let node = try bed.beat("n", to: detector)
-                try await watch.transition(of: "n", to: .trusted)
-                node.terminate()
-                for ending in [
-                    "ended with exit status 3", "was killed by signal 9",
-                    "exceeded its time limit of 3 s and was killed",
-                ] {
+                let hook = "case $PHI_EVENT_TO in learning) exit 3;; trusted) kill -9 $$;; esac"
+                let watch = try await bed.watch(detector, running: hook)
+                _ = try bed.beat("n", to: detector)
+                for ending in ["ended with exit status 3", "was killed by signal 9"] {
                     let note = try await watch.note(ending) { $0.hasSuffix(ending) }
                     #expect(note.hasPrefix("command for event ") && note.contains(" of lab/n "))
                 }
                 watch.terminate()
                 #expect(try await watch.exit() == 1)
-                #expect(watch.errors.last?.hasSuffix(", 3 failed") == true, "\(watch.errors)")
+                #expect(watch.errors.last?.hasSuffix(", 2 failed") == true, "\(watch.errors)")
             }
         }
 
@@ -65,10 +59,14 @@ extension SystemTests {
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector, running: hook, "--exec-timeout", "100ms", "--to", "learning")
                 _ = try bed.beat("n", to: detector)
-                _ = try await watch.note("its end") { $0.hasSuffix("exceeded its time limit of 100 ms and was killed") }
+                let note = try await watch.note("its end") {
+                    $0.hasSuffix("exceeded its time limit of 100 ms and was killed")
+                }
+                #expect(note.hasPrefix("command for event ") && note.contains(" of lab/n "))
                 watch.terminate()
                 // A remaining process would keep the watcher's standard error open.
                 #expect(try await watch.exit() == 1)
+                #expect(watch.errors.last?.hasSuffix(", 1 failed") == true, "\(watch.errors)")
             }
         }
 
@@ -104,7 +102,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let hook = "echo begun $PHI_EVENT_TO; while [ ! -e go ]; do sleep 0.1; done; echo ended $PHI_EVENT_TO"
-                let watch = try await bed.watch(detector, running: hook, "--level", "suspect")
+                let watch = try await bed.watch(detector, running: hook, "--level", "suspect", "--exec-timeout", "1h")
                 _ = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
                 _ = try await watch.note("begun") { $0 == "begun learning" }
@@ -122,38 +120,40 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let hook = "while [ ! -e go ]; do sleep 0.1; done; echo seen $PHI_EVENT_SEQUENCE"
-                let watch = try await bed.watch(detector, running: hook, "--jobs", "2")
+                let watch = try await bed.watch(detector, running: hook, "--jobs", "2", "--exec-timeout", "1h")
                 let subscriber = try await bed.watch(detector)
                 let swarm = try await bed.swarm("swarm", of: 400, every: "250ms", to: detector, seenBy: subscriber)
                 swarm.terminate()
                 #expect(try await swarm.exit() == 0)
                 let full = try await watch.note("that it waits") { $0.contains("slower than events") }
                 #expect(full.contains("1000 events are queued"))
-                let last = try await bed.status(of: detector).service.sequence
-                #expect(last > 1002)
+                try await subscriber.events("goodbye", count: 400) { $0.transition?.to == .left }
+                let sequences = subscriber.transitions.map(\.place.sequence)
+                #expect(sequences.count > 1002)
                 try "".write(toFile: bed.path("go"), atomically: false, encoding: .utf8)
-                let first = try #require(watch.events.first).place.sequence
-                for sequence in first...last {
-                    _ = try await watch.note("event \(sequence)") { $0 == "seen \(sequence)" }
+                func seen() -> [UInt64] {
+                    watch.errors.filter { $0.hasPrefix("seen ") }.compactMap { UInt64($0.dropFirst(5)) }
+                }
+                try await eventually("each event had its command", within: computationTimeout) {
+                    watch.hasEnded || seen().count >= sequences.count
                 }
                 watch.terminate()
                 #expect(try await watch.exit() == 0)
-                // Each event once. The last goodbyes may have been published after the status.
-                let seen = watch.errors.filter { $0.hasPrefix("seen ") }
-                #expect(Set(seen).count == seen.count)
+                #expect(seen().sorted() == sequences)
             }
         }
     }
 }
 
 extension TestBed {
-    /// Starts a subscriber that runs a command for each event, and waits until it has the current state.
+    /// Starts a subscriber that runs a command for each transition, and waits until it has the current state. A busy detector
+    /// also publishes notices about itself.
     fileprivate func watch(
         _ detector: RunningDetector, running command: String, _ more: String...
     ) async throws -> RunningProgram {
         let watch = try phi(
-            ["watch", "--json", "--from", detector.events, "--control", detector.control, "--for", "5m"]
-                + ["--exec", command] + more)
+            ["watch", "--json", "--from", detector.events, "--control", detector.control, "--for", Self.lifetime]
+                + ["--kind", "transition", "--exec", command] + more)
         _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
         return watch
     }

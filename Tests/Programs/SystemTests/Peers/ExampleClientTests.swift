@@ -13,9 +13,8 @@ extension SystemTests {
             async throws
         {
             try await TestBed.run { bed in
-                // The timeouts are fixed, because Java compiles its node while the others send, which delays them. The subscribers
-                // must leave out the events of the second level.
-                let levels = ["--level", "suspect=timeout=5s", "--level", "evict=timeout=30s"]
+                // The subscribers must leave out the events of the second level.
+                let levels = TestBed.patience + ["--level", "evict=timeout=2h"]
                 let options = ["--state", bed.path("state")] + levels
                 let first = try await bed.detector(options, model: nil)
                 try await bed.compile("node")
@@ -43,9 +42,9 @@ extension SystemTests {
                     options, model: nil, heartbeats: first.heartbeats, events: first.events,
                     control: first.control)
                 // A goodbye before a node is connected again is lost.
-                let known = try await bed.sequences(at: second)
+                let known = try second.sequences
                 try await eventually("all nodes are heard again") {
-                    try await bed.sequences(at: second).allSatisfy { $1 > known[$0] ?? 0 }
+                    try second.sequences.allSatisfy { $1 > known[$0] ?? 0 }
                 }
                 for node in nodes.values { node.terminate() }
                 for node in nodes.keys { try await watch.transition(of: node, to: .left) }
@@ -68,12 +67,6 @@ extension SystemTests {
 extension TestBed {
     fileprivate static let compilesExamples = ["/usr/bin/cc", "/usr/include/sodium.h", "/usr/include/jansson.h"]
         .allSatisfy { FileManager.default.fileExists(atPath: $0) }
-
-    /// The number of the last heartbeat of each node.
-    fileprivate func sequences(at detector: RunningDetector) async throws -> [String: UInt32] {
-        let nodes = try await status(of: detector).nodes
-        return Dictionary(nodes.map { ($0.node ?? "", $0.sequence ?? 0) }) { first, _ in first }
-    }
 
     /// Compiles a program of `examples/c` as its comment says.
     fileprivate func compile(_ name: String) async throws {

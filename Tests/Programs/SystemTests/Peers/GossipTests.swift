@@ -16,7 +16,7 @@ extension SystemTests {
                 others[1].program.crash()
                 let suspicion = try await watch.transition(of: "c", to: .suspected)
                 #expect(suspicion.peers?.required == 1 && suspicion.explanation.contains("other agent"))
-                try await bed.phi("status", "--control", first.control).line("the cluster") {
+                try await bed.command("status", at: first.control).line("the cluster") {
                     $0 == "cluster test: 3 other agents, a heartbeat every 200 ms"
                 }
                 first.program.terminate()
@@ -65,7 +65,7 @@ extension SystemTests {
                 let alone = try await bed.agent("alone", joining: "none")
                 _ = try await alone.program.note("the warning") { $0.contains("no other agent answers") }
                 try await eventually("the status to say so") {
-                    try await bed.phi("status", "--control", alone.control).exit() == 1
+                    try await bed.command("status", at: alone.control).exit() == 1
                 }
             }
         }
@@ -90,6 +90,8 @@ extension SystemTests {
 
 extension TestBed {
     /// Starts an agent and waits until it is ready.
+    ///
+    /// Its timeouts are little more than a second, so a test must allow for false suspicions.
     /// - Parameter other: The name of a running agent.
     func agent(_ name: String, named node: String? = nil, joining other: String? = nil, options: [String] = [])
         async throws
@@ -101,7 +103,7 @@ extension TestBed {
                 "gossip", "--cluster", "test", "--group", "web", "--node", node ?? name, "--every", "200ms",
                 "--confirm", "1",
                 "--bind", endpoint("gossip"), "--heartbeats", endpoint("heartbeats"), "--events", endpoint("events"),
-                "--control", endpoint("control"), "--detector", Self.tolerantModel,
+                "--control", endpoint("control"), "--detector", "normal,floor=1",
             ] + options + (other.map { ["--join", endpoint("gossip", of: $0)] } ?? []))
         _ = try await program.note("ready") { $0.contains("message=ready") }
         return RunningDetector(

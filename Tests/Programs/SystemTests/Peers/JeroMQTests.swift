@@ -26,7 +26,7 @@ extension SystemTests {
     struct `Programs with JeroMQ` {
         @Test(Soak.jeromq.trait) func `are a trusted node, and a subscriber that misses no event`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector([], model: nil)
+                let detector = try await bed.detector(TestRun.judgesRealTime ? [] : TestBed.patience, model: nil)
                 let watch = try await bed.watch(detector)
                 // Two seconds without a connection lose all events of that time.
                 let proxy = try bed.python(.own("proxy"), detector.events, "2")
@@ -52,9 +52,10 @@ extension SystemTests {
 
                 subscriber.signal(SIGSTOP)
                 proxy.signal(SIGUSR2)
-                let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--group", "lab", "--nodes", "300", "--every", "1s", "--for",
-                    "4s")
+                let swarm = try await bed.swarm("lab", of: 300, to: detector, seenBy: watch)
+                // The trust in the Java node was counted too.
+                for node in 1...300 { try await watch.transition(of: "node-\(node)", to: .trusted) }
+                swarm.terminate()
                 #expect(try await swarm.exit() == 0)
                 for node in 1...300 { try await watch.transition(of: "node-\(node)", to: .left) }
                 subscriber.signal(SIGCONT)

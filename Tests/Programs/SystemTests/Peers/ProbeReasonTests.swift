@@ -75,7 +75,7 @@ extension TestBed {
     /// Waits for a reason. On a busy machine, some probes time out before.
     fileprivate func explanation(of node: String, by detector: RunningDetector, has reason: String) async throws {
         try await eventually("'phi explain' says of \(node): \(reason)") {
-            let explain = try phi("explain", "probes/\(node)", "--control", detector.control)
+            let explain = try command("explain", "probes/\(node)", at: detector.control)
             _ = try await explain.exit()
             return explain.output.contains { $0.contains("Reported failure: \(reason)") }
         }

@@ -82,6 +82,7 @@ extension SystemTests {
                         $0.contains("node=probes/\(row.node) ") && $0.lowercased().contains(reason)
                     }
                 }
+                try await watch.transition(of: "ok", to: .trusted)
                 let suspected = Set(watch.suspicions.map(\.node))
                 #expect(suspected == Set(Self.rows.filter(\.isSuspected).map(\.node)))
                 prober.terminate()
@@ -109,8 +110,9 @@ extension SystemTests {
                 try bed.write(
                     "targets:\n  - {node: db, livenessProbe: {tcpSocket: {port: \(port)}, periodSeconds: 0.3}}\n",
                     to: "p.yaml")
-                // With this floor no silence causes a suspicion, so the first one is the prober's report.
-                let detector = try await bed.detector(isLocal ? ["--probe", "p.yaml"] : [], model: "normal,floor=100")
+                // No silence causes a suspicion, so the first one is the prober's report.
+                let detector = try await bed.detector(
+                    TestBed.patience + (isLocal ? ["--probe", "p.yaml"] : []), model: nil)
                 let watch = try await bed.watch(detector)
                 if !isLocal { try bed.phi("probe", "--file", "p.yaml", "--to", detector.heartbeats) }
                 try await watch.transition(of: "db", to: .trusted)
@@ -149,7 +151,7 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let source = """
                     printf '  \\n\\nnothing\\nx\\377\\nup: a/b\\n'; head -c 200000 /dev/zero | tr '\\0' x; echo; \
-                    for i in $(seq 100); do printf 'up: one\\r\\nup: two\\n'; sleep 0.2; done
+                    while :; do printf 'up: one\\r\\nup: two\\n'; sleep 0.2; done
                     """
                 let lines = try beat(bed, source, ["--pattern", "up: (.+)", "--to", detector.heartbeats])
                 for node in ["one", "two"] { try await watch.transition(of: node, to: .trusted) }
@@ -169,7 +171,6 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
-                // A detector that gets the first lines at once learns no interval from them, and would wait for minutes.
                 let lines = try beat(
                     bed, "while [ ! -e done ]; do echo one; sleep 0.2; done",
                     ["--to", detector.heartbeats, "--every", "200ms"])
@@ -177,7 +178,7 @@ extension SystemTests {
                 try bed.write("", to: "done")
                 #expect(try await lines.exit() == 0)
                 #expect(lines.errors.contains { $0.contains("of 1 node; ignored 0 lines") })
-                try await watch.transition(of: "one", to: .suspected)
+                try await detector.suspicion(of: "one", seenBy: watch)
             }
         }
 
@@ -195,7 +196,7 @@ extension SystemTests {
                     ["-c", "while sleep 0.3; do mosquitto_pub -p \(port) -t fleet/truck-1/state -m up; done"])
                 try await watch.transition(of: "truck-1", to: .trusted)
                 publisher.crash()
-                try await watch.transition(of: "truck-1", to: .suspected)
+                try await detector.suspicion(of: "truck-1", seenBy: watch)
             }
         }
 
@@ -213,7 +214,7 @@ extension SystemTests {
                     ["-c", "while sleep 0.3; do redis-cli -p \(port) set node:db-1 up ex 5 >/dev/null; done"])
                 try await watch.transition(of: "db-1", to: .trusted)
                 publisher.crash()
-                try await watch.transition(of: "db-1", to: .suspected)
+                try await detector.suspicion(of: "db-1", seenBy: watch)
                 #expect(Set(watch.transitions.map(\.node)) == ["db-1"])
             }
         }

@@ -5,7 +5,7 @@ import Testing
 
 extension SystemTests {
     @Suite struct `Nodes behind a relay` {
-        @Test(.slow) func `are watched as without a relay, even when it is killed and restarted`()
+        @Test(.realTime) func `are watched as without a relay, even when it is killed and restarted`()
             async throws
         {
             try await TestBed.run { bed in
@@ -33,6 +33,27 @@ extension SystemTests {
             }
         }
 
+        @Test func `are heard again after it was killed and restarted, and their goodbyes pass it`() async throws {
+            try await TestBed.run { bed in
+                let detector = try await bed.detector()
+                let watch = try await bed.watch(detector)
+                let from = "ipc://\(bed.path("relay"))"
+                let first = try await bed.relay(from: from, to: detector)
+                let node = try bed.beat("n", to: first.asDetector(like: detector))
+                try await watch.transition(of: "n", to: .trusted)
+                first.program.crash()
+                #expect(try await first.program.exit() == 128 + SIGKILL)
+                let suspicion = try await detector.suspicion(of: "n", seenBy: watch)
+                let second = try await bed.relay(from: from, to: detector)
+                try await watch.transition(of: "n", to: .trusted, after: suspicion)
+                node.terminate()
+                try await watch.transition(of: "n", to: .left)
+                second.program.terminate()
+                #expect(try await second.program.exit() == 0)
+                #expect(second.program.errors.last?.contains("message=stopped") == true)
+            }
+        }
+
         @Test func `announce their names to a restarted detector`() async throws {
             try await TestBed.run { bed in
                 let heartbeats = "ipc://\(bed.path("detector"))"
@@ -53,7 +74,8 @@ extension SystemTests {
                 let detector = try await bed.detector()
                 let relay = try await bed.relay(from: "tcp://127.0.0.1:*", to: detector)
                 let watch = try await bed.watch(detector)
-                let swarm = try bed.phi("swarm", "--to", relay.endpoint, "--nodes", "5", "--connections", "5")
+                let swarm = try bed.phi(
+                    "swarm", "--to", relay.endpoint, "--nodes", "5", "--connections", "5", "--for", TestBed.lifetime)
                 try await watch.events("trust", count: 5) { $0.transition?.to == .trusted }
                 swarm.terminate()
                 #expect(try await swarm.exit() == 0)

@@ -9,12 +9,13 @@ extension SystemTests {
     @Suite struct `Detectors with one shard each` {
         @Test(.slow) func `watch every node once, and forget nodes that moved to another shard`() async throws {
             try await TestBed.run { bed in
-                let state = ["--state", bed.path("state")]
-                let first = try await bed.detector(["--shard", "1/2"], model: "normal,floor=1")
-                let second = try await bed.detector(["--shard", "2/2"] + state, model: "normal,floor=1")
+                let state = bed.path("state")
+                let first = try await bed.detector("--shard", "1/2")
+                let second = try await bed.detector("--shard", "2/2", "--state", state)
                 let watches = try await [bed.watch(first), bed.watch(second)]
                 try bed.phi(
-                    "swarm", "--to", first.heartbeats, "--to", second.heartbeats, "--nodes", "60", "--for", "5m")
+                    "swarm", "--to", first.heartbeats, "--to", second.heartbeats, "--nodes", "60", "--for",
+                    TestBed.lifetime)
                 var trusted: [Set<String>] = []
                 let keys = try Dictionary(
                     uniqueKeysWithValues: (1...60).map {
@@ -33,7 +34,7 @@ extension SystemTests {
                 second.program.crash()
                 _ = try await second.program.exit()
                 _ = try await bed.detector(
-                    ["--shard", "1/2"] + state, model: "normal,floor=1", heartbeats: second.heartbeats,
+                    "--shard", "1/2", "--state", state, heartbeats: second.heartbeats,
                     events: second.events, control: second.control)
                 let forgotten = try await watches[1].events("end", count: trusted[1].count) {
                     $0.transition?.to == .forgotten

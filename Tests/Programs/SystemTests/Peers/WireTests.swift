@@ -66,7 +66,7 @@ extension SystemTests {
 
         @Test func `carries events in three frames, and the last one suffices`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector("--level", "suspect=phi=8", "--level", "evict=phi=12")
+                let detector = try await bed.detector("--level", "evict=timeout=2h")
                 let sniffer = try bed.python(.own("frames"), "connect", detector.events, "e1/", "b1/")
                 let firstBeacon = try await sniffer.line("a beacon") { try frames($0).first == Array("b1/".utf8) }
                 let node = try bed.beat("n-1", to: detector)
@@ -95,7 +95,7 @@ extension SystemTests {
                         #expect(event.place.sequence == sequence)
                         #expect(FeedHeader(epoch: event.place.epoch, sequence: event.place.sequence) == header)
                         #expect(try WireJSON.encode(event) == frames[2])
-                        if event.notice?.code == "detector-paused" { continue }
+                        if ["detector-paused", "overloaded", "caught-up"].contains(event.notice?.code) { continue }
                         let transition = try #require(event.transition)
                         #expect(frames[0] == Array("e1/\(transition.level)/lab/n-1/".utf8))
                     }
@@ -116,7 +116,8 @@ extension SystemTests {
                 let feed = try bed.python(.own("lossy_feed"), "2")
                 let ready = try await feed.note("ready …") { $0.hasPrefix("ready ") }.split(separator: " ").map(
                     String.init)
-                let watch = try bed.phi("watch", "--json", "--from", ready[1], "--control", ready[2], "--for", "5m")
+                let watch = try bed.phi(
+                    "watch", "--json", "--from", ready[1], "--control", ready[2], "--for", TestBed.lifetime)
                 let subscriber = try bed.python(.example("subscriber"), ready[1], ready[2])
                 let wanted = try await feed.line("what must have been delivered").split(separator: " ")
                 let readers = [watch, subscriber]

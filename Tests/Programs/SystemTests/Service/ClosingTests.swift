@@ -8,7 +8,7 @@ extension SystemTests {
         /// Timeouts are minutes, so that only a closed connection can cause a suspicion during a test.
         private static let model = "normal,floor=100"
 
-        @Test(.slow) func `reveal a killed process, except behind a relay`() async throws {
+        @Test(.realTime) func `reveal a killed process, except behind a relay`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(["--on-close", "1s"], model: Self.model)
                 let watch = try await bed.watch(detector)
@@ -41,9 +41,12 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let node = try bed.python(.own("old_node"), detector.heartbeats, "lab", "old", "0.3")
                 try await watch.transition(of: "old", to: .trusted)
+                // On a busy machine, a first handshake may have taken too long.
+                let earlier = node.output
+                if TestRun.judgesRealTime { #expect(earlier == []) }
                 // libzmq 4.3.4 closed such connections when the time for a handshake was over, which was 3 s.
                 try await detector.waitForUptime(for: 4)
-                #expect(node.output == [])
+                #expect(node.output == earlier)
             }
         }
     }

@@ -15,26 +15,26 @@ extension SystemTests.Soaks {
     ///
     /// The full form has 20 nodes with one heartbeat a second, lasts five minutes, and also runs other detectors. Its
     /// table compares their detection times and false suspicions.
-    @Test(Soak.coldStart.trait)
+    @Test(Soak.coldStart.trait, .realTime)
     func `young nodes are suspected soon after a crash, and not for a short stop`() async throws {
         let random = try Soak.coldStart.random()
         let (count, interval) = Soak.isFull ? (20, 1.0) : (8, 0.5)
         try await TestBed.run { bed in
             let detector = try await bed.detector([], model: nil)
-            let watch = try await bed.watch(detector, for: "20m")
+            let watch = try await bed.watch(detector)
             var endpoints = [detector.heartbeats]
             var others: [(title: String, watch: RunningProgram)] = []
             for (title, options) in Soak.isFull ? Self.otherDetectors : [] {
                 let other = try await bed.detector(options, model: nil)
                 endpoints.append(other.heartbeats)
-                others.append((title, try await bed.watch(other, for: "20m")))
+                others.append((title, try await bed.watch(other)))
             }
             let serf = Soak.isFull ? SerfCluster() : nil
 
             let start = ContinuousClock.now
             let nodes = try (1...count).map { number in
                 let name = "node-\(number)"
-                let beat = try bed.beat(name, to: endpoints, every: "\(Int(interval * 1000))ms", for: "20m")
+                let beat = try bed.beat(name, to: endpoints, every: "\(Int(interval * 1000))ms")
                 let agent = try serf?.agent(name, number: number, in: bed)
                 return FaultInjection.Node(name: name, programs: [beat] + (agent.map { [$0] } ?? []))
             }

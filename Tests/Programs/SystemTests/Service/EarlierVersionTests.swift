@@ -91,7 +91,7 @@ extension SystemTests {
                 ], model: "adaptive")
         }
         private func expectTunedPolicies(_ detector: RunningDetector, in bed: TestBed) async throws {
-            let show = try bed.phi("tune", "--json", "--control", detector.control)
+            let show = try bed.command("tune", "--json", at: detector.control)
             #expect(try await show.exit() == 0, "\(show.errors)")
             let shown = show.output.joined()
             for tuned in ["\"phi=9\"", "\"phi=5\"", "\"price=2000\"", "tune, group edge", "tune, node lab/dead"] {
@@ -129,7 +129,7 @@ extension SystemTests {
             }
         }
         private func samples(of detector: RunningDetector, in bed: TestBed) async throws -> Samples {
-            let status = try bed.phi("status", "--json", "--control", detector.control)
+            let status = try bed.command("status", "--json", at: detector.control)
             _ = try await status.exit()  // 1: a node is suspected
             return try JSONDecoder().decode(Samples.self, from: Data(status.output.joined().utf8))
         }

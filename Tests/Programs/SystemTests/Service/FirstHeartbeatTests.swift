@@ -31,7 +31,7 @@ extension SystemTests {
                     let life = try bed.phi(
                         "beat", "--group", "lab", "--node", "n", "--every", "1h", "--to", detector.heartbeats,
                         "--finishes", "--while", command)
-                    _ = try await life.exit()
+                    guard try await life.wasHeardInShortLife() else { return }
                 }
                 let left = try await watch.transition(of: "n", to: .left)
                 let back = try await watch.transition(of: "n", to: .learning, after: left)

@@ -72,7 +72,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let crowd = try bed.python(.own("many_subscribers"), detector.events, "2000")
-                try await crowd.line("ready") { $0 == "ready" }
+                try await crowd.line("ready", within: computationTimeout) { $0 == "ready" }
                 let before = try #require(detector.program.residentBytes)
                 let good = try bed.beat("good", to: detector)
                 try await crowd.transition(of: "good", to: .trusted)
@@ -92,7 +92,8 @@ extension SystemTests {
 
         @Test(.slow) func `handles thousands of requests at once, and still watches its nodes`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                // The requests set thresholds of φ. With this floor, those are timeouts of minutes.
+                let detector = try await bed.detector([], model: "normal,floor=100")
                 let watch = try await bed.watch(detector)
                 let good = try bed.beat("good", to: detector)
                 try await watch.transition(of: "good", to: .trusted)
@@ -122,7 +123,8 @@ extension SystemTests {
                 var reply: Reply
             }
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                // Some requests have policies that only the default detector accepts.
+                let detector = try await bed.detector([], model: "normal,floor=100")
                 let watch = try await bed.watch(detector)
                 _ = try bed.beat("good", to: detector)
                 try await watch.transition(of: "good", to: .trusted)
@@ -159,7 +161,7 @@ struct StatusReport: Decodable {
 extension TestBed {
     /// Runs `phi status`, and expects exit status 0: no node is suspected.
     func status(of detector: RunningDetector) async throws -> StatusReport {
-        let status = try phi("status", "--json", "--control", detector.control, "--timeout", "30s")
+        let status = try command("status", "--json", at: detector.control)
         #expect(try await status.exit() == 0, "\(status.output) \(status.errors)")
         return try JSONDecoder().decode(StatusReport.self, from: Data(status.output.joined().utf8))
     }

@@ -22,10 +22,13 @@ extension SystemTests {
 
                 for program in running { program.crash() }
                 var suspicions: [String: TransitionMessage] = [:]
-                for node in nodes { suspicions[node] = try await watch.transition(of: node, to: .suspected) }
+                for node in nodes { suspicions[node] = try await detector.suspicion(of: node, seenBy: watch) }
 
                 running = try start()
-                for node in nodes { try await watch.transition(of: node, to: .trusted, after: suspicions[node]) }
+                for (node, suspicion) in suspicions {
+                    let trust = try await watch.transition(of: node, to: .trusted, after: suspicion)
+                    #expect(trust.incarnation > suspicion.incarnation)
+                }
 
                 for program in running { program.terminate() }
                 for node in nodes { try await watch.transition(of: node, to: .left) }
@@ -66,27 +69,9 @@ extension SystemTests {
                 #expect(try await polite.exit() == 0)
                 // When `last` is suspected, `polite` has been silent for longer than `last`.
                 last.crash()
+                try detector.setTimeout(.seconds(1), for: .everyone)
                 try await watch.transition(of: "last", to: .suspected)
                 #expect(watch.transitions.filter { $0.to == .suspected }.map(\.node) == ["last"])
-            }
-        }
-
-        @Test func `need no new learning after a restart`() async throws {
-            try await TestBed.run { bed in
-                let detector = try await bed.detector()
-                let watch = try await bed.watch(detector)
-                let first = try bed.beat("node", to: detector)
-                let trusted = try await watch.transition(of: "node", to: .trusted)
-                first.crash()
-                let suspected = try await watch.transition(of: "node", to: .suspected, after: trusted)
-                _ = try bed.beat("node", to: detector)
-                let again = try await watch.transition(of: "node", to: .trusted, after: suspected)
-
-                #expect(again.from == .suspected)
-                #expect(again.incarnation > suspected.incarnation && suspected.incarnation == trusted.incarnation)
-                #expect(again.place.previous == suspected.place.sequence)
-                #expect(suspected.phi ?? 0 >= 8)
-                try await detector.expectPunctual(suspected, in: watch)
             }
         }
 
@@ -98,7 +83,7 @@ extension SystemTests {
                 let node = try bed.node(kind, "node", to: detector)
                 let before = try await watch.transition(of: "node", to: .trusted)
                 node.signal(SIGSTOP)
-                let suspected = try await watch.transition(of: "node", to: .suspected)
+                let suspected = try await detector.suspicion(of: "node", seenBy: watch)
                 node.signal(SIGCONT)
                 let after = try await watch.transition(of: "node", to: .trusted, after: suspected)
                 #expect(after.incarnation == before.incarnation)
@@ -111,30 +96,18 @@ extension SystemTests {
             }
         }
 
-        @Test func `are forgotten after a long silence`() async throws {
-            try await TestBed.run { bed in
-                let detector = try await bed.detector("--retention", "3s")
-                let watch = try await bed.watch(detector)
-                let node = try bed.beat("node", to: detector)
-                try await watch.transition(of: "node", to: .trusted)
-                node.crash()
-                let forgotten = try await watch.transition(of: "node", to: .forgotten)
-                #expect(forgotten.from == .suspected && forgotten.silenceSeconds >= 3)
-                #expect(try await bed.status(of: detector).nodes.isEmpty)
-            }
-        }
-
         @Test func `send heartbeats while their command runs, and leave with it`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
+                for pipe in ["end", "fail"] { try #require(mkfifo(bed.path(pipe), 0o600) == 0) }
                 func beat(_ node: String, while command: String) throws -> RunningProgram {
                     try bed.phi(
                         "beat", "--to", detector.heartbeats, "--group", "lab", "--node", node, "--every", "300ms",
                         "--finishes", "--while", command)
                 }
-                let ended = try beat("ended", while: "mkfifo end; read line < end; echo $line")
-                let failed = try beat("failed", while: "mkfifo fail; read line < fail; exit $line")
+                let ended = try beat("ended", while: "read line < end; echo $line")
+                let failed = try beat("failed", while: "read line < fail; exit $line")
                 // A process that is not asked to end keeps the pipe to this test open, even a child of the shell.
                 let asked = [try beat("asked", while: "exec sleep 600"), try beat("shell", while: "sleep 600; true")]
                 for node in ["ended", "failed", "asked", "shell"] { try await watch.transition(of: node, to: .trusted) }
@@ -154,11 +127,12 @@ extension SystemTests {
 
         @Test func `take their command with them when they are killed`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
-                let beat = try bed.phi(
-                    "beat", "--to", detector.heartbeats, "--group", "lab", "--node", "n", "--while",
-                    "sleep 600 & echo $$ > shell; wait")
-                try await eventually("the command runs") { FileManager.default.fileExists(atPath: bed.path("shell")) }
+                // The command answers a signal only when it is supervised completely.
+                let command = "sleep 600 & trap 'echo WINCH' WINCH; echo up; while :; do wait; done"
+                let beat = try bed.phi(TestBed.lonelyBeat + ["--while", command])
+                try await beat.lines(1)
+                beat.signal(SIGWINCH)
+                try await beat.lines(2)
                 beat.crash()
                 // The command and its child keep the pipe to this test open until they end.
                 #expect(try await beat.exit() == 128 + SIGKILL)
@@ -171,6 +145,9 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let abandoned = try bed.beat("abandoned", to: detector)
                 try await watch.transition(of: "abandoned", to: .trusted)
+                // On a busy machine, it has reported that its connection took long.
+                let earlier = abandoned.errors
+                if TestRun.judgesRealTime { #expect(earlier == []) }
                 // The port for events, and one where nothing is.
                 for endpoint in withSlow([detector.events, "tcp://127.0.0.1:9"], quickly: [detector.events]) {
                     let beat = try bed.phi(
@@ -180,9 +157,11 @@ extension SystemTests {
                     beat.terminate()
                     #expect(try await beat.exit() == 0)
                 }
-                #expect(abandoned.errors == [])
+                #expect(abandoned.errors == earlier)
                 detector.program.crash()
-                _ = try await abandoned.note("the missing detector") { $0.hasPrefix("no detector receives") }
+                try await eventually("the node misses its detector") {
+                    abandoned.errors.dropFirst(earlier.count).contains { $0.hasPrefix("no detector receives") }
+                }
             }
         }
 
@@ -190,8 +169,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let early = try bed.phi(
                     "beat", "--bind", "tcp://127.0.0.1:*", "--group", "lab", "--node", "early", "--every", "300ms",
-                    "--for",
-                    "5m")
+                    "--for", TestBed.lifetime)
                 let note = try await early.note("publishing lab/early at …") { $0.contains("tcp://127.0.0.1:") }
                 let endpoint = try #require(note.split(separator: " ").last.map(String.init))
                 let place = "ipc://\(bed.path("late"))"
@@ -200,12 +178,13 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 try await watch.transition(of: "early", to: .trusted)
                 let late = try bed.phi(
-                    "beat", "--bind", place, "--group", "lab", "--node", "late", "--every", "300ms", "--for", "5m")
+                    "beat", "--bind", place, "--group", "lab", "--node", "late", "--every", "300ms", "--for",
+                    TestBed.lifetime)
                 try await watch.transition(of: "late", to: .trusted)
 
                 early.crash()
                 late.terminate()
-                try await watch.transition(of: "early", to: .suspected)
+                try await detector.suspicion(of: "early", seenBy: watch)
                 try await watch.transition(of: "late", to: .left)
             }
         }

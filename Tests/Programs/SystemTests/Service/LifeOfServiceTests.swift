@@ -35,10 +35,8 @@ extension SystemTests {
                 let places = ["h", "e", "c"].map { "ipc://\(bed.path($0))" }
                 let program = try bed.phi(
                     after: "exec 2>'\(log)'",
-                    [
-                        "detect", "--detector", TestBed.tolerantModel, "--heartbeats", places[0], "--events", places[1],
-                        "--control", places[2],
-                    ])
+                    ["detect", "--heartbeats", places[0], "--events", places[1], "--control", places[2]]
+                        + TestBed.patience)
                 let detector = RunningDetector(
                     program: program, heartbeats: places[0], events: places[1], control: places[2])
                 let watch = try await bed.watch(detector)
@@ -57,7 +55,7 @@ extension SystemTests {
                 let node = try bed.beat("node", to: detector)
                 try await watch.transition(of: "node", to: .trusted)
                 node.crash()
-                try await watch.transition(of: "node", to: .suspected)
+                try await detector.suspicion(of: "node", seenBy: watch)
                 program.terminate()
                 #expect(try await program.exit() == 0)
                 if isOpen { close(reader) }
@@ -100,9 +98,9 @@ extension SystemTests {
             }
         }
 
-        @Test(.slow) func `suspects no node after it was stopped itself`() async throws {
+        @Test(.realTime) func `suspects no node after it was stopped itself`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector("--detector", "normal,floor=1")
+                let detector = try await bed.detector([], model: "normal,floor=1")
                 let watch = try await bed.watch(detector)
                 let names = (1...12).map { "n-\($0)" }
                 // Each node has its own connection, so the heartbeats sent during a stop wait in as many buffers.
@@ -163,20 +161,22 @@ extension SystemTests {
                 let rows = try bed.contents("truth.csv").split(separator: "\n").dropFirst().map {
                     $0.split(separator: ",").map(String.init)
                 }
-                #expect(rows.count == 100)
-                #expect(Set(rows.filter { $0[1] == "start" }.map { $0[0] }).count == 50)
-                #expect(Set(rows.filter { $0[1] == "crash" }.map { $0[0] }).count == 50)
+                let started = Set(rows.filter { $0[1] == "start" }.map { $0[0] })
+                #expect(Set(rows.filter { $0[1] == "crash" }.map { $0[0] }) == started)
+                #expect(rows.count == 2 * started.count)
+                // A swarm ends on time, even if a busy machine has not let it start all nodes.
+                if TestRun.judgesRealTime { #expect(started.count == 50) }
                 // Nodes do not start all at once.
                 let starts = rows.filter { $0[1] == "start" }.compactMap { Int64($0[2]) }
-                #expect(Set(starts).count > 25)
+                #expect(Set(starts).count > started.count / 2 || started.isEmpty)
             }
         }
     }
 
     @Suite struct `The whole system` {
-        @Test(.slow) func `suspects exactly the crashed nodes of a swarm, and the others leave`() async throws {
+        @Test(.realTime) func `suspects exactly the crashed nodes of a swarm, and the others leave`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                let detector = try await bed.detector([], model: "normal,floor=1")
                 let watch = try await bed.watch(detector)
                 let swarm = try bed.phi(
                     "swarm", "--to", detector.heartbeats, "--nodes", "40", "--every", "250ms", "--crash", "5", "--for",

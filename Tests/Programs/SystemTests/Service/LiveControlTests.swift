@@ -11,8 +11,7 @@ extension SystemTests {
         @Test func `moves a silent node's deadline when it is tuned, but trusts it only when it is heard`() async throws
         {
             try await TestBed.run { bed in
-                // φ = 1000 means 68 standard deviations, each at least one interval.
-                let detector = try await bed.detector("--level", "suspect=phi=1000")
+                let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
                 let node = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
@@ -22,30 +21,33 @@ extension SystemTests {
                     return (try #require(answer.levels.first), try #require(answer.node.silenceSeconds))
                 }
                 let (before, silenceBefore) = try await effectivePolicy()
-                let tuned: TuneAnswer = try await bed.request(detector, "tune", "suspect=phi=4000", "--node", "lab/n")
-                #expect(tuned.policy == "phi=4000" && tuned.origin == "tune, node lab/n")
+                let tuned: TuneAnswer = try await bed.request(detector, "tune", "suspect=timeout=4h", "--node", "lab/n")
+                #expect(tuned.policy == "timeout=4h" && tuned.origin == "tune, node lab/n")
                 let (after, silenceAfter) = try await effectivePolicy()
                 let (old, new) = (try #require(before.thresholdSeconds), try #require(after.thresholdSeconds))
                 #expect(new > 1.5 * old, "\(old) s, \(new) s")
                 #expect(after.origin == "tune, node lab/n" && before.origin == "option")
                 // The change applies to the deadline of the current silence, not only to the next one. The deadline is
-                // later only if the detector was paused itself and extended it.
+                // later only if the detector was paused itself and extended it, which `PolicyChangeTests` checks exactly.
                 let wasStopped = try await detector.wasStopped(seenBy: watch)
                 for (left, expected) in [
                     (try #require(before.secondsLeft), old - silenceBefore),
                     (try #require(after.secondsLeft), new - silenceAfter),
-                ] { #expect(left > expected - 1e-6 && (left < expected + 1e-6 || wasStopped)) }
+                ] {
+                    #expect(left > expected - 1e-6)
+                    if TestRun.judgesRealTime { #expect(left < expected + 1e-6 || wasStopped) }
+                }
                 let notice = try await watch.notice("set")
                 #expect(notice.kind == .tune && notice.group == "lab" && notice.node == "n")
                 #expect(watch.suspicions.isEmpty)
 
-                _ = try await bed.request(detector, "tune", "suspect=phi=0.001", "--node", "lab/n") as TuneAnswer
+                _ = try await bed.request(detector, "tune", "suspect=timeout=1s", "--node", "lab/n") as TuneAnswer
                 let suspicion = try await watch.transition(of: "n", to: .suspected)
-                #expect(suspicion.threshold.policy == "phi=0.001" && suspicion.threshold.origin == "tune, node lab/n")
+                #expect(suspicion.threshold.policy == "timeout=1s" && suspicion.threshold.origin == "tune, node lab/n")
                 _ = try await bed.request(detector, "tune", "--unset", "suspect", "--node", "lab/n") as TuneAnswer
                 node.signal(SIGCONT)
                 let trust = try await watch.transition(of: "n", to: .trusted, after: suspicion)
-                #expect(trust.threshold.policy == "phi=1000" && trust.silenceSeconds > suspicion.silenceSeconds)
+                #expect(trust.threshold.policy == "timeout=1h" && trust.silenceSeconds > suspicion.silenceSeconds)
                 #expect(trust.explanation.hasPrefix("Heartbeat received"), "\(trust.explanation)")
             }
         }
@@ -57,21 +59,23 @@ extension SystemTests {
                         "join_within: 2s\nhold: off\ngroups:\n  lab: {\(group)}\n", to: "phi.yaml")
                 }
                 try configure("expect: [ghost, n]")
-                let detector = try await bed.detector("--config", "phi.yaml", "--level", "suspect=phi=1000")
+                let detector = try await bed.detector("--config", "phi.yaml")
                 let watch = try await bed.watch(detector)
                 _ = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
                 let ghost = try await watch.transition(of: "ghost", to: .suspected)
                 #expect(ghost.from == .new && ghost.silenceSeconds >= 2)
-                let wasStopped = try await detector.wasStopped(seenBy: watch)
-                #expect(ghost.silenceSeconds < 2.01 || wasStopped)
+                if TestRun.judgesRealTime {
+                    let wasStopped = try await detector.wasStopped(seenBy: watch)
+                    #expect(ghost.silenceSeconds < 2.01 || wasStopped)
+                }
                 func threshold() async throws -> Double {
                     let answer: ExplainAnswer = try await bed.request(detector, "explain", "lab/n")
                     return try #require(answer.levels.first?.thresholdSeconds)
                 }
                 let before = try await threshold()
 
-                try configure("expect: [phantom, n], levels: {suspect: phi=4000}")
+                try configure("expect: [phantom, n], levels: {suspect: timeout=4h}")
                 detector.program.signal(SIGHUP)
                 let reload = try await watch.notice("reloaded")
                 #expect(reload.node == nil && reload.explanation.count > 20)
@@ -104,7 +108,7 @@ extension SystemTests {
                 var trust = try await watch.transition(of: "n", to: .trusted)
                 for round in 1...3 {
                     node.signal(SIGSTOP)
-                    let suspicion = try await watch.transition(of: "n", to: .suspected, after: trust)
+                    let suspicion = try await detector.suspicion(of: "n", seenBy: watch, after: trust)
                     node.signal(SIGCONT)
                     trust = try await watch.transition(of: "n", to: .trusted, after: suspicion)
                     #expect(trust.explanation.contains("consecutive heartbeats"), "\(trust.explanation)")
@@ -123,7 +127,7 @@ extension SystemTests {
 extension TestBed {
     /// Runs a control command with `--json` and decodes its output.
     func request<Answer: Decodable>(_ detector: RunningDetector, _ line: String...) async throws -> Answer {
-        let program = try phi(line + ["--json", "--control", detector.control, "--timeout", "30s"])
+        let program = try command(line + ["--json"], at: detector.control)
         #expect(try await program.exit() == 0, "\(program.output) \(program.errors)")
         return try WireJSON.decode(Answer.self, from: program.output.joined().utf8)
     }

@@ -36,33 +36,41 @@ extension SystemTests {
                 hold: {share: 0.5, min_excess: 3, max_duration: 2s}
                 record: {folder: \(bed.path("recording")), file_size: 50KB, total_size: 100MB}
                 """.write(toFile: bed.path("phi.yaml"), atomically: true, encoding: .utf8)
-                let detector = try await bed.detector(
-                    "--config", bed.path("phi.yaml"), "--detector", "adaptive")
+                let detector = try await bed.detector(["--config", bed.path("phi.yaml")], model: "adaptive")
                 let watch = try await bed.watch(detector)
-                let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--nodes", "40", "--every", "100ms", "--crash", "5",
-                    "--pause", "10", "--pause-for", "1s", "--jitter", "60ms", "--loss", "0.02", "--for", "12s",
-                    "--seed", "11")
-                try await watch.transition(of: "node-1", to: .trusted)
+                let network = [
+                    "--to", detector.heartbeats, "--every", "100ms", "--jitter", "60ms", "--loss", "0.02", "--seed",
+                    "11",
+                ]
+                let swarm = try bed.phi(["swarm", "--nodes", "60", "--for", TestBed.lifetime] + network)
+                for node in 1...4 { try await watch.transition(of: "node-\(node)", to: .trusted) }
                 for command in [
                     ["tune", "suspect=phi=2", "--group", "swarm"], ["tune", "evict=phi=6", "--node", "swarm/node-2"],
                     ["pause", "swarm/node-3", "--for", "2s"], ["forget", "swarm/node-4"],
                     ["tune", "--unset", "suspect", "--group", "swarm"],
                 ] {
-                    let done = try bed.phi(command + ["--control", detector.control])
+                    let done = try bed.command(command, at: detector.control)
                     #expect(try await done.exit() == 0, "\(done.errors)")
                 }
                 // All nodes stop at once, which causes a hold, since they were heard ten times.
-                try await detector.waitForHeartbeats(40 * 12)
+                try await detector.waitForHeartbeats(60 * 12)
                 swarm.signal(SIGSTOP)
                 _ = try await watch.line("a hold") { $0.contains(#""code":"begins""#) }
                 swarm.signal(SIGCONT)
+                let faults = ["--crash", "5", "--pause", "10", "--pause-for", "1s", "--for", "4s"]
+                try await bed.phi(["swarm", "--group", "troubled", "--nodes", "15"] + faults + network).expectSuccess()
+                try await eventually("the recording has several files") {
+                    try FileManager.default.contentsOfDirectory(atPath: bed.path("recording")).count > 3
+                }
+                swarm.terminate()
                 #expect(try await swarm.exit() == 0)
+                try await watch.events("goodbye", count: 2 * 60) {
+                    $0.transition?.group == "swarm" && $0.transition?.to == .left
+                }
+                _ = try await detector.eventsUpToNow(in: watch)
                 detector.program.terminate()
                 #expect(try await detector.program.exit() == 0)
 
-                let files = try FileManager.default.contentsOfDirectory(atPath: bed.path("recording"))
-                #expect(files.count > 3, "\(files)")
                 let replay = try bed.phi("replay", bed.path("recording"), "--events", bed.path("events.ndjson"))
                 #expect(try await replay.exit() == 0, "\(replay.errors)")
                 let emittedAgain = try bed.contents("events.ndjson").split(separator: "\n").map(String.init)
@@ -72,8 +80,8 @@ extension SystemTests {
                 }
                 watch.terminate()
                 _ = try await watch.exit()
-                let (last, published) = (watch.output.count, try watch.output.compactMap(Verdict.init))
-                #expect(last > 300 && published.count > 200, "\(last)")
+                let published = try watch.output.compactMap(Verdict.init)
+                #expect(published.count > 300)
                 #expect(published.count == emittedAgain.count)
                 // Verdicts are published before notices, and in their own order.
                 func isVerdict(_ event: Verdict) -> Bool { event.json.contains(#""kind":"transition""#) }
@@ -90,12 +98,12 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector("--record", bed.path("recording"))
                 for (option, expected) in [("--off", "recording is off"), ("--on", ".phirec")] {
-                    let command = try bed.phi("record", "--control", detector.control, option)
+                    let command = try bed.command("record", option, at: detector.control)
                     #expect(try await command.exit() == 0, "\(command.errors)")
                     #expect(command.output.joined().contains(expected), "\(command.output)")
                 }
                 let other = try await bed.detector()
-                let refused = try bed.phi("record", "--control", other.control, "--on")
+                let refused = try bed.command("record", "--on", at: other.control)
                 #expect(try await refused.exit() == 2)
                 #expect(refused.errors.joined().contains("--record DIR"))
             }
@@ -109,6 +117,10 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let first = try bed.beat("first", to: detector, every: "50ms")
                 try await watch.transition(of: "first", to: .trusted)
+                try await eventually("the trust is on the disk") {
+                    _ = try await bed.phi("replay", bed.path("disk/recording"), "--events", "early.ndjson").exit()
+                    return (try? bed.contents("early.ndjson"))?.contains(#""to":"trusted""#) == true
+                }
                 disk.fill()
                 _ = try await detector.program.note("the end") {
                     $0.contains("level=error") && $0.contains("recording stopped")
@@ -121,9 +133,9 @@ extension SystemTests {
                 let second = try bed.beat("second", to: detector, every: "50ms")
                 try await watch.transition(of: "second", to: .trusted)
                 for node in [first, second] { node.crash() }
-                try await watch.transition(of: "second", to: .suspected)
+                try await detector.suspicion(of: "second", seenBy: watch)
                 // A new recording cannot start while the disk is full, and the request is refused.
-                let refused = try bed.phi("record", "--control", detector.control, "--on")
+                let refused = try bed.command("record", "--on", at: detector.control)
                 #expect(try await refused.exit() == 2)
                 #expect(refused.errors.joined().contains("No space left"), "\(refused.errors)")
                 detector.program.terminate()
@@ -144,12 +156,12 @@ extension SystemTests {
     }
 
     @Suite struct `A what-if answer` {
-        @Test(.slow)
+        @Test(.realTime)
         func `equals a replay of the recording under each policy`() async throws {
             try await TestBed.run { bed in
                 let folder = bed.path("recording")
                 let detector = try await bed.detector(
-                    "--detector", "normal", "--hold", "off", "--level", "suspect=phi=6", "--record", folder)
+                    ["--hold", "off", "--level", "suspect=phi=6", "--record", folder], model: "normal")
                 let watch = try await bed.watch(detector)
                 let swarm = try bed.phi(
                     "swarm", "--to", detector.heartbeats, "--nodes", "20", "--every", "100ms", "--jitter", "80ms",
@@ -157,7 +169,7 @@ extension SystemTests {
                 #expect(try await swarm.exit() == 0)
                 for node in 1...20 { try await watch.transition(of: "node-\(node)", to: .left) }
                 func answer(_ policy: String) async throws -> WhatIfAnswer {
-                    let command = try bed.phi("tune", "--what-if", policy, "--control", detector.control, "--json")
+                    let command = try bed.command("tune", "--what-if", policy, "--json", at: detector.control)
                     #expect(try await command.exit() == 0, "\(command.errors)")
                     return try WireJSON.decode(WhatIfAnswer.self, from: Array(command.output.joined().utf8))
                 }

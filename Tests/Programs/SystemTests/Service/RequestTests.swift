@@ -7,8 +7,7 @@ extension SystemTests {
     @Suite struct `A request to a running detector` {
         @Test func `changes the deadline of a node that is already silent`() async throws {
             try await TestBed.run { bed in
-                // The deviation is at least one interval, so the timeout exceeds three minutes.
-                let detector = try await bed.detector("--level", "suspect=phi=100000")
+                let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
                 let node = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
@@ -21,7 +20,7 @@ extension SystemTests {
                 #expect(suspicion.threshold.origin == "tune, node lab/n")
                 #expect(suspicion.silenceSeconds < 200)
 
-                let shown = try await bed.run("tune --node lab/n", to: detector)
+                let shown = try await bed.run("tune --node lab/n --json", to: detector)
                 #expect(shown.last?.contains("tune, node lab/n") == true, "\(shown)")
                 let unset = try await bed.run("tune --unset suspect --node lab/n", to: detector)
                 #expect(unset.last?.hasPrefix("To undo: phi tune suspect=phi=0.5 --node lab/n") == true, "\(unset)")
@@ -40,14 +39,18 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let nodes = try ["absent", "other"].map { try bed.beat($0, to: detector) }
                 for name in ["absent", "other"] { try await watch.transition(of: name, to: .trusted) }
+                let start = ContinuousClock.now
                 let paused = try await bed.run("pause lab/absent --for 1h --reason upgrade --by ops", to: detector)
                 #expect(paused.first?.hasPrefix("lab/absent is not suspected until ") == true)
                 for node in nodes { node.crash() }
+                try detector.setTimeout(.seconds(1), for: .everyone)
                 try await watch.transition(of: "other", to: .suspected)
                 let explained = try await bed.run("explain lab/absent", to: detector)
-                #expect(
-                    explained.contains("Paused for another 60 min; reason: upgrade, by ops (unverified)."),
-                    "\(explained)")
+                let sentence = /Paused for another ([0-9.]+) min; reason: upgrade, by ops \(unverified\)\./
+                let minutes = explained.compactMap { $0.wholeMatch(of: sentence).flatMap { Double($0.1) } }
+                // The sentence rounds to a tenth of a minute.
+                let minutesLeft = 59.9 - (.now - start) / .seconds(60)...60
+                #expect(minutes.count == 1 && minutes.allSatisfy(minutesLeft.contains), "\(explained)")
                 #expect(explained.contains { $0.contains("learning → trusted") })
                 #expect(
                     explained.contains { $0.contains("paused") && $0.hasSuffix("Reason: upgrade, by ops (unverified)") }
@@ -63,7 +66,8 @@ extension SystemTests {
 
         @Test func `makes the detector forget a node`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector()
+                // This detector refuses a price. With its floor, the timeout is minutes.
+                let detector = try await bed.detector([], model: "normal,floor=100")
                 let watch = try await bed.watch(detector)
                 let node = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
@@ -85,7 +89,7 @@ extension SystemTests {
 extension TestBed {
     /// The output of a command that the detector accepts.
     fileprivate func run(_ line: String, to detector: RunningDetector) async throws -> [String] {
-        let program = try phi(line.split(separator: " ").map(String.init) + ["--control", detector.control])
+        let program = try command(line.split(separator: " ").map(String.init), at: detector.control)
         #expect(try await program.exit() == 0, "\(program.errors)")
         return program.output
     }
@@ -93,9 +97,9 @@ extension TestBed {
     fileprivate func refuse(
         _ line: String, to detector: RunningDetector, because reason: String, status: Int32 = 2
     ) async throws {
-        let program = try phi(line.split(separator: " ").map(String.init) + ["--control", detector.control])
+        let program = try command(line.split(separator: " ").map(String.init), at: detector.control)
         #expect(try await program.exit() == status)
         #expect(program.output == [])
-        #expect(program.errors.first?.hasPrefix("phi: \(reason)") == true, "\(program.errors)")
+        #expect(program.errorsWithoutDelay.first?.hasPrefix("phi: \(reason)") == true, "\(program.errors)")
     }
 }

@@ -6,7 +6,7 @@ import Testing
 
 extension SystemTests {
     @Suite struct `A detector that observes itself` {
-        @Test(.slow, arguments: [[], TestBed.threeSecondLevel])
+        @Test(.realTime, arguments: [[], TestBed.threeSecondLevel])
         func `suspects none of a thousand nodes after it was stopped`(levels: [String]) async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(levels, model: "adaptive")
@@ -17,7 +17,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.slow) func `reports every stop, whatever it was doing`() async throws {
+        @Test(.realTime) func `reports every stop, whatever it was doing`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(TestBed.threeSecondLevel, model: "adaptive")
                 let watch = try await bed.watch(detector)
@@ -35,6 +35,17 @@ extension SystemTests {
                     _ = try detector.status
                 }
                 try await bed.expectNoSuspicion(by: watch, of: detector)
+            }
+        }
+
+        @Test func `reports that it was stopped`() async throws {
+            try await TestBed.run { bed in
+                let detector = try await bed.detector()
+                // Its loop runs once it answers.
+                _ = try detector.status
+                _ = try await detector.program.freeze(for: .seconds(1))
+                try await bed.watch(detector, from: "beginning").notice("detector-paused")
+                _ = try await detector.program.note("the pause") { $0.contains("detector was paused") }
             }
         }
 
@@ -65,7 +76,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.slow) func `holds back suspicions while all heartbeats are cut, and suspects no node`()
+        @Test(.realTime) func `holds back suspicions while all heartbeats are cut, and suspects no node`()
             async throws
         {
             try await TestBed.run { bed in
@@ -97,7 +108,7 @@ extension SystemTests {
             }
         }
 
-        @Test(.slow) func `suspects a group that died when its hold ends, and no other node`() async throws {
+        @Test(.realTime) func `suspects a group that died when its hold ends, and no other node`() async throws {
             try await TestBed.run { bed in
                 try bed.write("hold: {max_duration: 5s}", to: "phi.yaml")
                 let detector = try await bed.detector(
@@ -174,7 +185,7 @@ extension TestBed {
     ) async throws -> RunningProgram {
         let swarm = try phi(
             "swarm", "--to", detector.heartbeats, "--group", group, "--nodes", "\(count)", "--every", interval,
-            "--for", "10m")
+            "--for", Self.lifetime)
         try await watch.events("trust", count: count) { event in
             event.transition.map { $0.group == group && $0.to == .trusted && $0.level == "suspect" } ?? false
         }

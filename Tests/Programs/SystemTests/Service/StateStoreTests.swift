@@ -10,19 +10,20 @@ import Testing
 
 extension SystemTests {
     @Suite struct `A detector with a state store` {
-        @Test func `restores operator changes after a kill, and suspects nodes that died meanwhile in the usual time`()
+        @Test func `restores operator changes after a kill, and suspects nodes that died meanwhile`()
             async throws
         {
             try await TestBed.run { bed in
                 let first = try await bed.persistentDetector()
                 let watch = try await bed.watch(first, from: "beginning")
-                let nodes = try ["dead", "resting", "living"].map { try bed.beat($0, to: first, every: "200ms") }
+                let nodes = try ["resting", "dead", "living"].map { try bed.beat($0, to: first, every: "200ms") }
                 for node in ["dead", "resting", "living"] { try await watch.transition(of: node, to: .trusted) }
+                let start = ContinuousClock.now
                 for arguments in [
-                    ["tune", "suspect=phi=6", "--node", "lab/dead"],
+                    ["tune", "suspect=timeout=2h", "--node", "lab/dead"],
                     ["pause", "lab/resting", "--for", "1h", "--reason", "new disk"],
                 ] {
-                    let command = try bed.phi(arguments + ["--control", first.control])
+                    let command = try bed.command(arguments, at: first.control)
                     #expect(try await command.exit() == 0, "\(command.errors)")
                 }
                 first.program.crash()
@@ -33,40 +34,17 @@ extension SystemTests {
                 }
 
                 let second = try await bed.persistentDetector()
-                let start = Date.now.timeIntervalSince1970
-                let suspicion = try await watch.transition(of: "dead", to: .suspected)
-                #expect(suspicion.threshold.policy == "phi=6" && suspicion.threshold.origin == "tune, node lab/dead")
-                // Five seconds to reconnect plus the usual timeout; longer only if the detector was paused itself.
-                let waited = Double(suspicion.place.at.unixNanoseconds) / 1e9 - start
-                let wasStopped = try await second.wasStopped(seenBy: watch)
-                #expect(waited < 5 + (suspicion.threshold.seconds ?? 0) || wasStopped)
+                let dead: ExplainAnswer = try second.request(.explain(NodeIdentity(group: "lab", name: "dead")))
+                #expect(dead.levels.first?.policy == "timeout=2h" && dead.levels.first?.origin == "tune, node lab/dead")
+                // The paused node fell silent first, so without its pause it would be suspected first.
+                try second.setTimeout(.seconds(1), for: .node(NodeIdentity(group: "lab", name: "resting")))
+                let suspicion = try await second.suspicion(of: "dead", seenBy: watch)
                 let resting: ExplainAnswer = try second.request(
                     .explain(NodeIdentity(group: "lab", name: "resting")))
-                #expect(
-                    resting.pause?.reason.hasPrefix("new disk, by ") == true && (resting.pause?.secondsLeft ?? 0) > 3500
-                )
+                let pause = try #require(resting.pause)
+                #expect(pause.reason.hasPrefix("new disk, by "))
+                #expect(pause.secondsLeft > 3599 - (.now - start) / .seconds(1))
                 #expect(watch.transitions.filter { $0.to == .suspected } == [suspicion])
-            }
-        }
-
-        @Test func `keeps its learned state over a restart`() async throws {
-            try await TestBed.run { bed in
-                let first = try await bed.persistentDetector(floor: 20)
-                let watch = try await bed.watch(first, from: "beginning")
-                // A detector learns no gap while its own timestamps are late by half an interval.
-                let node = try bed.beat("node", to: first, every: "2s")
-                try await watch.transition(of: "node", to: .trusted)
-                var samples = 0
-                try await eventually("two gaps were learned") {
-                    samples = try await bed.status(of: first).nodes.first?.samples ?? 0
-                    return samples >= 2
-                }
-                node.crash()
-                first.program.terminate()
-                #expect(try await first.program.exit() == 0)
-                let second = try await bed.persistentDetector(floor: 20)
-                let known = try #require(try await bed.status(of: second).nodes.first)
-                #expect(known.samples >= samples && known.levels["suspect"]?.state == "trusted")
             }
         }
 
@@ -145,23 +123,23 @@ extension SystemTests {
 
 extension TestBed {
     /// A detector that persists its state in a folder of the test, always on the same endpoints.
-    func persistentDetector(in folder: String = "state", floor: Double = 2) async throws -> RunningDetector {
+    func persistentDetector(in folder: String = "state", options: [String] = TestBed.patience) async throws
+        -> RunningDetector
+    {
         let places = ["h", "e", "c"].map { "ipc://\(path($0))" }
         return try await detector(
-            "--detector", "normal,floor=\(floor)", "--join-within", "5s", "--state", path(folder),
-            heartbeats: places[0],
-            events: places[1],
+            options + ["--state", path(folder)], model: nil, heartbeats: places[0], events: places[1],
             control: places[2])
     }
     func watch(_ detector: RunningDetector, from start: String) async throws -> RunningProgram {
         let watch = try phi(
             "watch", "--json", "--from", detector.events, "--control", detector.control, "--start", start, "--for",
-            "10m")
+            Self.lifetime)
         _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
         return watch
     }
-    fileprivate func text(of command: String..., at detector: RunningDetector) async throws -> [String] {
-        let program = try phi(command + ["--control", detector.control])
+    fileprivate func text(of arguments: String..., at detector: RunningDetector) async throws -> [String] {
+        let program = try command(arguments, at: detector.control)
         _ = try await program.exit()
         return program.output
     }
@@ -170,7 +148,7 @@ extension TestBed {
 extension RunningDetector {
     fileprivate func tuneUntilStoreIsLost() async throws {
         try await eventually("persistence is disabled") {
-            try tune(Array(repeating: .phi(9), count: 100))
+            try tune(Array(repeating: Policy(timeout: .seconds(7200)), count: 100))
             return try status.stateStore?.lost != nil
         }
     }

@@ -32,13 +32,13 @@ enum ClosingReason: Hashable, Sendable {
 extension SystemTests.Soaks {
     /// Connections close under the default settings. The full form lasts a quarter of an hour.
     @Test(
-        Soak.coldStart.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        Soak.coldStart.trait, .realTime, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
         arguments: ClosingReason.selected)
     func `closed connections cause no false suspicion`(reason: ClosingReason) async throws {
         var random = try Soak.coldStart.random()
         try await TestBed.run { bed in
             let detector = try await bed.detector([], model: nil)
-            let watch = try await bed.watch(detector, for: "20m")
+            let watch = try await bed.watch(detector)
             let soak = ClosingSoak(bed: bed, detector: detector, watch: watch)
             switch reason {
             case .reset: try await soak.resetConnection(times: Soak.isFull ? 10 : 1, using: &random)

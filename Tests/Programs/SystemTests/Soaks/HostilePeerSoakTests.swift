@@ -10,7 +10,9 @@ extension SystemTests.Soaks {
     func `mutated frames end no program, and suspect no node`() async throws {
         let (seed, count) = (try Soak.frames.seed(), Soak.isFull ? 10_000_000 : 100_000)
         try await TestBed.run { bed in
-            let detector = try await bed.detector("--max-nodes", "20000")
+            // Only on a quiet machine may the good node have a timeout of two seconds.
+            let timeouts = TestRun.judgesRealTime ? ["--detector", "normal,floor=1"] : TestBed.patience
+            let detector = try await bed.detector(timeouts + ["--max-nodes", "20000"], model: nil)
             let watch = try await bed.watch(detector)
             let relay = try await bed.relay(from: "tcp://127.0.0.1:*", to: detector)
             let good = try bed.beat("good", to: detector)
@@ -43,7 +45,7 @@ extension SystemTests.Soaks {
     }
 
     /// What is kept of nodes that are gone is given back or used again: memory, disk, and log stay as they are.
-    @Test(Soak.names.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    @Test(Soak.names.trait, .realTime, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `nodes with ever new names fill neither memory nor disk`() async throws {
         let (nodes, life, seconds, samples, retention) =
             Soak.isFull ? (5000, 60, 1800, 90, "2m") : (300, 2, 15, 15, "2s")

@@ -15,7 +15,7 @@ extension SystemTests {
 
         // MARK: stops
 
-        @Test(Soak.stops.trait, arguments: Soak.isFull ? [[], promptLevel] : [[]])
+        @Test(Soak.stops.trait, .realTime, arguments: Soak.isFull ? [[], promptLevel] : [[]])
         func `a detector that is stopped again and again suspects no node`(levels: [String]) async throws {
             var random = try Soak.stops.random()
             let times: [Double] =
@@ -41,15 +41,21 @@ extension SystemTests {
             let (kills, nodes, interval) = Soak.isFull ? (50, 1000, "1s") : (3, 100, "250ms")
             // Receiving this many heartbeats takes longer than any timeout after a restart.
             let rest: Int64 = Soak.isFull ? 15_000 : 3000
+            let options = ["--detector", "normal,floor=1", "--join-within", "5s"]
+            // A swarm needs a fixed end to plan its crashes, and a busy machine may reach that end too soon.
+            let plan =
+                TestRun.judgesRealTime
+                ? ["--crash", "\(nodes / 5)", "--for", Soak.isFull ? "200s" : "40s"] : ["--for", TestBed.lifetime]
             try await TestBed.run { bed in
-                var detector = try await bed.persistentDetector(floor: 1)
+                var detector = try await bed.persistentDetector(options: options)
                 let subscriber = try await bed.watch(detector, from: "beginning")
                 var late: RunningProgram?
+                let victim = try bed.beat("victim", to: detector)
+                try await subscriber.transition(of: "victim", to: .trusted)
+                victim.crash()
                 let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--nodes", "\(nodes)", "--every", interval, "--crash",
-                    "\(nodes / 5)", "--for", Soak.isFull ? "200s" : "40s", "--seed", "\(random.next() % 1000)",
-                    "--truth",
-                    "truth.csv")
+                    ["swarm", "--to", detector.heartbeats, "--nodes", "\(nodes)", "--every", interval] + plan
+                        + ["--seed", "\(random.next() % 1000)", "--truth", "truth.csv"])
                 var answered: Policy?
 
                 for kill in 1...kills {
@@ -63,7 +69,7 @@ extension SystemTests {
                     answered = policies.last
                     detector.program.crash()
                     #expect(try await detector.program.exit() == 128 + SIGKILL)
-                    detector = try await bed.persistentDetector(floor: 1)
+                    detector = try await bed.persistentDetector(options: options)
                     let now: PoliciesAnswer = try detector.request(.policies(of: nil))
                     let holding = now.overrides.map(\.policy)
                     #expect([[answered.map { "\($0)" }], ["phi=9"]].contains(holding))
@@ -71,14 +77,16 @@ extension SystemTests {
                 }
 
                 try await detector.waitForHeartbeats(rest)
-                // Learned state survived the kills.
-                #expect(try detector.nodes.filter { $0.samples >= 5 }.count > nodes * 2 / 3)
+                // Learned state survived the kills. A detector that is late learns less.
+                if TestRun.judgesRealTime {
+                    #expect(try detector.nodes.filter { $0.samples >= 5 }.count > nodes * 2 / 3)
+                }
                 // Nodes that have crashed by now are suspected. The others say goodbye.
                 func crashedNodes() throws -> [String] {
                     try Array(GroundTruth(csv: bed.contents("truth.csv")).times("crash").keys)
                 }
-                try await eventually("a node has crashed") { try !crashedNodes().isEmpty }
-                let crashed = try crashedNodes()
+                if TestRun.judgesRealTime { try await eventually("a node has crashed") { try !crashedNodes().isEmpty } }
+                let crashed = try crashedNodes() + ["victim"]
                 try await subscriber.verdicts { verdicts in crashed.allSatisfy { verdicts[$0] == .suspected } }
                 swarm.terminate()
                 #expect(try await swarm.exit() == 0)
@@ -86,17 +94,20 @@ extension SystemTests {
                 let (crashes, leaves) = (truth.times("crash"), truth.times("leave"))
                 #expect(crashes.count + leaves.count == nodes)
                 try await subscriber.verdicts { verdicts in leaves.keys.allSatisfy { verdicts[$0] == .left } }
-                for suspicion in subscriber.transitions where suspicion.to == .suspected {
+                for suspicion in subscriber.suspicions where TestRun.judgesRealTime && suspicion.node != "victim" {
                     let crash = try #require(crashes[suspicion.node], "\(suspicion.explanation)")
                     #expect(suspicion.place.at.unixNanoseconds > crash, "\(suspicion.explanation)")
                 }
 
+                // A subscriber can fetch what it has missed only while the detector runs.
+                let subscribers = [subscriber, try #require(late)]
+                for subscriber in subscribers { _ = try await detector.eventsUpToNow(in: subscriber) }
                 detector.program.terminate()
                 #expect(try await detector.program.exit() == 0)
                 let kept = try StateStore.open(in: bed.path("state"), at: 0).found
                 #expect(kept.warnings.isEmpty && kept.log.map(\.sequence) == Array(1...kept.lastSequence))
                 let log = kept.log.map { String(decoding: $0.unpacked.json, as: UTF8.self) }
-                for subscriber in [subscriber, try #require(late)] {
+                for subscriber in subscribers {
                     try await subscriber.lines(log.count)
                     subscriber.terminate()
                     #expect(try await subscriber.exit() == 0)
@@ -109,7 +120,7 @@ extension SystemTests {
 
         // MARK: groups
 
-        @Test(Soak.groups.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+        @Test(Soak.groups.trait, .realTime, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
         func `suspicions in many small groups of unlike nodes are held back while all are frozen`() async throws {
             var random = try Soak.groups.random()
             try await TestBed.run { bed in
@@ -146,7 +157,7 @@ extension SystemTests {
 
         /// The detector and its nodes run in two network namespaces with a virtual cable between them.
         @Test(
-            Soak.cable.trait,
+            Soak.cable.trait, .realTime,
             .enabled(if: CutCable.isAllowed, "needs root, and ip of iproute2, to make network namespaces"))
         func `a detector whose cable is pulled and put back suspects no node`() async throws {
             var random = try Soak.cable.random()
@@ -197,11 +208,15 @@ extension SystemTests {
 }
 
 extension RunningDetector {
-    fileprivate var nodes: [NodesAnswer.Node] {
+    var nodes: [NodesAnswer.Node] {
         get throws {
             var client = try ControlClient(endpoint: TestKeys.endpoint(control))
             return try client.nodes(within: testTimeout)
         }
+    }
+    /// The number of the last heartbeat of each node.
+    var sequences: [String: UInt32] {
+        get throws { Dictionary(try nodes.map { ($0.node ?? "", $0.sequence ?? 0) }) { first, _ in first } }
     }
     /// Returns once the detector has learned from `count` heartbeats since its start.
     func waitForHeartbeats(_ count: Int64) async throws {

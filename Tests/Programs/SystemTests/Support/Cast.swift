@@ -1,4 +1,5 @@
 import Foundation
+import PhiAccrual
 import PhiClient
 import PhiEvents
 import PhiRequests
@@ -23,22 +24,25 @@ enum NodeKind: String, CaseIterable, Sendable {
 }
 
 extension TestBed {
-    /// A standard deviation of at least one interval, so that load on this machine causes no suspicion.
-    static let tolerantModel = "normal,floor=1"
+    /// Options with which no delay of a program causes a suspicion. A node is then suspected only if it reports a failure, or
+    /// if the test shortens its timeout: see `RunningDetector.suspicion`.
+    static let patience = ["--level", "suspect=timeout=1h", "--on-close", "off"]
+    /// The value of `--for` for a program that runs until its test ends it.
+    static let lifetime = "2h"
     /// A fixed timeout of three seconds for the adaptive model. Without `after`, a large swarm shortens the timeout to about 1.2 s, and
     /// a busy machine then causes suspicions.
     static let threeSecondLevel = ["--level", "suspect=mistakes=1/1h,after=3s,within=3s"]
 
-    /// Starts a detector on free ports and waits until it is ready.
+    /// Starts a detector with `patience` on free ports, and waits until it is ready.
     func detector(
         _ arguments: String..., heartbeats: String? = "tcp://127.0.0.1:*", events: String = "tcp://127.0.0.1:*",
         control: String = "tcp://127.0.0.1:*", openFiles: Int? = nil
     ) async throws -> RunningDetector {
         try await detector(
-            arguments, model: arguments.contains("--detector") ? nil : Self.tolerantModel, heartbeats: heartbeats,
-            events: events, control: control,
+            Self.patience + arguments, model: nil, heartbeats: heartbeats, events: events, control: control,
             openFiles: openFiles)
     }
+    /// The same without `patience`.
     /// - Parameter model: Value of `--detector`; nil for the default.
     func detector(
         _ arguments: [String], model: String?, heartbeats: String? = "tcp://127.0.0.1:*",
@@ -71,22 +75,25 @@ extension TestBed {
     func beat(_ node: String, to detector: RunningDetector, every interval: String = "300ms") throws -> RunningProgram {
         try beat(node, to: [detector.heartbeats], every: interval)
     }
-    func beat(
-        _ node: String, to endpoints: [String], every interval: String, for time: String = Soak.isFull ? "30m" : "5m"
-    ) throws -> RunningProgram {
+    func beat(_ node: String, to endpoints: [String], every interval: String) throws -> RunningProgram {
         try phi(
-            ["beat", "--group", "lab", "--node", node, "--every", interval, "--for", time]
+            ["beat", "--group", "lab", "--node", node, "--every", interval, "--for", Self.lifetime]
                 + endpoints.flatMap { ["--to", $0] })
+    }
+    /// Starts a node that reports a failure when it gets SIGUSR1, which ends its program.
+    func failingNode(_ node: String, to detector: RunningDetector) throws -> RunningProgram {
+        try phi(
+            "beat", "--to", detector.heartbeats, "--group", "lab", "--node", node, "--every", "300ms", "--", "sleep",
+            "7200")
     }
     func pythonNode(_ node: String, to endpoint: String, every seconds: Double = 0.3) throws -> RunningProgram {
         try python(.example("node"), endpoint, "lab", node, "\(seconds)")
     }
 
     /// Starts a subscriber and waits until it has the current state. It misses no event from then on.
-    func watch(
-        _ detector: RunningDetector, for time: String = Soak.isFull ? "30m" : "5m"
-    ) async throws -> RunningProgram {
-        let watch = try phi("watch", "--json", "--from", detector.events, "--control", detector.control, "--for", time)
+    func watch(_ detector: RunningDetector) async throws -> RunningProgram {
+        let watch = try phi(
+            "watch", "--json", "--from", detector.events, "--control", detector.control, "--for", Self.lifetime)
         _ = try await watch.note("up to date") { $0.hasPrefix("up to date") }
         return watch
     }
@@ -95,6 +102,51 @@ extension TestBed {
         let subscriber = try python(.example("subscriber"), detector.events, detector.control)
         _ = try await subscriber.note("up to date") { $0.hasPrefix("up to date") }
         return subscriber
+    }
+
+    /// Starts a command that sends requests. By default, it would wait only three seconds for an answer.
+    func command(_ arguments: String..., at control: String) throws -> RunningProgram {
+        try command(arguments, at: control)
+    }
+    func command(_ arguments: [String], at control: String) throws -> RunningProgram {
+        try phi(arguments + ["--control", control, "--timeout", "\(testTimeout.components.seconds)s"])
+    }
+}
+
+extension RunningProgram {
+    /// Lines of standard error, without the remark of a command that its answer is slow.
+    var errorsWithoutDelay: [String] { errors.filter { !$0.contains("yet. Large fleets take longer.") } }
+
+    /// Waits for the end of a node with a short life, and returns whether a detector heard it.
+    ///
+    /// Such a node waits at least 0.4 s for its connection, and says so if that was in vain. Only a busy machine may need longer.
+    func wasHeardInShortLife() async throws -> Bool {
+        _ = try await exit()
+        guard errors.contains(where: { $0.contains("no detector receives") }) else { return true }
+        #expect(!TestRun.judgesRealTime && .now - startTime >= .milliseconds(400), "\(command): \(errors)")
+        return false
+    }
+}
+
+// MARK: Suspicions on request
+
+extension RunningDetector {
+    /// Sets a fixed timeout at level `suspect`; nil removes it.
+    func setTimeout(_ timeout: Duration?, for scope: PolicyScope) throws {
+        let policy = try timeout.map { try Policy(timeout: $0) }
+        let _: TuneAnswer = try request(.tune(TuneRequest(level: "suspect", policy: policy, scope: scope)))
+    }
+
+    /// Waits until a node that the test has killed or stopped is suspected. Its timeout is a second, but only during this call.
+    @discardableResult
+    func suspicion(of node: String, seenBy watch: RunningProgram, after earlier: TransitionMessage? = nil) async throws
+        -> TransitionMessage
+    {
+        let scope = PolicyScope.node(try NodeIdentity(group: "lab", name: node))
+        try setTimeout(.seconds(1), for: scope)
+        let suspicion = try await watch.transition(of: node, to: .suspected, after: earlier)
+        try setTimeout(nil, for: scope)
+        return suspicion
     }
 }
 
@@ -111,7 +163,8 @@ extension RunningDetector {
     /// Returns once the detector's uptime has grown by `seconds`, by its own clock.
     func waitForUptime(for seconds: Double) async throws {
         let end = try status.uptimeSeconds + seconds
-        try await eventually("the detector was at work for \(seconds) s", within: .seconds(seconds) + testTimeout) {
+        try await Task.sleep(for: .seconds(seconds))
+        try await eventually("the detector was at work for \(seconds) s") {
             try status.uptimeSeconds >= end
         }
     }

@@ -22,6 +22,7 @@ final class RunningProgram: Sendable, CustomStringConvertible {
         var end: Int32? { openStreams == 0 ? status : nil }
     }
     let command: String
+    let startTime = ContinuousClock.now
     private let processIdentifier: Int32
     private let record = Observed(Record())
 
@@ -116,8 +117,10 @@ final class RunningProgram: Sendable, CustomStringConvertible {
     }
     /// Waits for the first line of standard output that satisfies a condition.
     @discardableResult
-    func line(_ what: String, where isWanted: (String) throws -> Bool = { _ in true }) async throws -> String {
-        try await first("the line “\(what)”") { try $0.output.first(where: isWanted) }
+    func line(
+        _ what: String, within timeout: Duration = testTimeout, where isWanted: (String) throws -> Bool = { _ in true }
+    ) async throws -> String {
+        try await first("the line “\(what)”", within: timeout) { try $0.output.first(where: isWanted) }
     }
     /// Waits until standard output has at least `count` lines, and returns all of them.
     @discardableResult
