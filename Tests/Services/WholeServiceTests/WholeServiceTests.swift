@@ -16,7 +16,8 @@ import Testing
     }
 
     @Test func `pages for a death, and ends the page`() throws {
-        let death = Fault(part: .node(0), kind: .crash, start: withSlow(300, quickly: 60), down: withSlow(900, quickly: 40))
+        let death = Fault(
+            part: .node(0), kind: .crash, start: withSlow(300, quickly: 60), down: withSlow(900, quickly: 40))
         let world = try StoryWorld(Story(faults: [death]))
         #expect(try world.play(until: withSlow(Story.length, quickly: 240)) == [])
         #expect(world.summaries.count == 2)

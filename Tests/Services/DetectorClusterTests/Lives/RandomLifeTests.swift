@@ -12,7 +12,8 @@ import Testing
             life.world.broken.isEmpty, "\(life.world.broken.first ?? "")\n\(life.world.story.joined(separator: "\n"))")
     }
 
-    @Test(arguments: historySeeds(20, quickly: 4, kept: [4])) func `trusts a node while one detector hears it, and no longer`(
+    @Test(arguments: historySeeds(20, quickly: 4, kept: [4]))
+    func `trusts a node while one detector hears it, and no longer`(
         seed: UInt64
     ) throws {
         var life = try ReachLife(seed: seed)

@@ -11,7 +11,9 @@ private let clients = URL(fileURLWithPath: #filePath).appendingPathComponent("..
 private let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]
 
 @Suite struct `The members` {
-    @Test(.serialized, arguments: historySeeds(250, quickly: 8, kept: [249])) func `follow the true lives`(seed: UInt64) throws {
+    @Test(.serialized, arguments: historySeeds(250, quickly: 8, kept: [249])) func `follow the true lives`(seed: UInt64)
+        throws
+    {
         var world = try MemberWorld(seed: seed)
         try world.run(nodes: seed % 250 == 249 ? 300 : 1 + Int(seed % 8))
     }
