@@ -63,7 +63,7 @@ limits:
     burst: 100000
     rate: 2000
   node_metrics: 1000
-  nodes: 1000000
+  nodes: auto
   replies: 64
   subscriptions: 1000
 listen: none
@@ -86,5 +86,5 @@ security:
   previous_key: none
   roles: none
 shard: 1/1
-state: none
+state: /tmp/phi-compat-2isqj3m5/state-home/phi/detector-7710
 trust_again_after: 1

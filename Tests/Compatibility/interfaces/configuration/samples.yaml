@@ -67,7 +67,7 @@ log: json
 # One small installation: nine nodes on three machines, each in its own rack, two jobs, and two probed servers.
 # Copy this directory, and run 'phi detect --config phi.yaml' there. Paths start at the directory in which you run phi.
 
-# What the detector has learned and which alerts are open. Without it, a restart forgets every dead node.
+# What the detector has learned and which alerts are open.
 state: state
 
 # Where invited machines connect, with keys. Write this machine's own address here: 127.0.0.2 lets you try the site on one machine.
@@ -113,7 +113,7 @@ cluster:
   password_file: /etc/phi/etcd.password
 --- # sample 2 of docs/how-to/page-someone.md
 notify:
-  - {alive: 'https://hc-ping.com/UUID', every: 1m}
+  - {alive: 'https://hc-ping.com/UUID'}
 --- # sample 1 of docs/how-to/probe.md
 probe:
   - https://shop.example.org/health
@@ -121,7 +121,6 @@ probe:
   - {node: web/api, url: 'https://api.example.org/', expect: '"status":"UP"'}
 --- # sample 3 of docs/how-to/probe.md
 probe:
-  - {node: web/old, url: 'https://old.example.org/', follow_redirects: true}  # judge the page at the end
   - {node: web/intranet, url: 'https://in.example.org/', follow_redirects: false}  # the redirect is enough
   - {node: web/files, url: 'https://files.example.org/', status: [200, 401]}  # a request for a password is enough
 --- # sample 4 of docs/how-to/probe.md

@@ -72,9 +72,9 @@ def joined(detector: StagedDetector) -> StagedDetector:
     return detector
 
 
-def busy_cluster(stage: Stage, etcd: Etcd) -> StagedDetector:
+def busy_cluster(stage: Stage, etcd: Etcd, options: str = "") -> StagedDetector:
     """A member with a leader, a suspected node, and a forgotten one."""
-    detector = member(stage, etcd)
+    detector = member(stage, etcd, options)
     nodes = [Node(name, detector) for name in ("lab/up", "hasty/down", "hasty/gone")]
     introduce(detector, *nodes)
     until("a leader", lambda: "/phi/shop/leader/lab" in etcd.values())
@@ -103,7 +103,8 @@ def claims(stage: Stage, etcd: Etcd) -> None:
 
 def cluster(stage: Stage) -> None:
     etcd = Etcd(stage)
-    detector = busy_cluster(stage, etcd)
+    # Whether three silent nodes are held depends on how many of their gaps the detector has learned.
+    detector = busy_cluster(stage, etcd, "--hold off")
     see_metrics(detector)
     see_event(stage, detector.logged(code="cluster-joined"))
     stage.see("request status in a cluster", {"cluster": detector.ask("status")["cluster"]})
