@@ -53,7 +53,7 @@ UNPROMISED = (
 def repeated(build: Build, script: Script) -> list[Facts]:
     """A slow script computes, and its result does not depend on chance."""
     name = getattr(script, "__name__", str(script))
-    outcomes = [play(build, script) for _ in range(1 if name in SLOW else RUNS)]
+    outcomes = [play(build, script, is_timed=True) for _ in range(1 if name in SLOW else RUNS)]
     for outcome in outcomes:
         if outcome.failure:
             raise Failure(f"{name}: {outcome.failure}")

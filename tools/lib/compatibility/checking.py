@@ -1,7 +1,10 @@
 """Compares a build with what the releases promised. Each job is one part of that, and returns its findings."""
+import re
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
+
+from harness import JUDGES_REAL_TIME
 
 from . import (
     breaks,
@@ -18,6 +21,7 @@ from .behaviour import promises
 from .build import Build
 from .facts import CHECK, Facts, Finding, broken
 from .release import Interfaces, Release
+from .scenes import of_detector
 from .scripts import (
     SCENES,
     SLOW,
@@ -30,6 +34,8 @@ from .scripts import (
 )
 from .upgrades import killed_starts
 
+# A pattern for the keys that an answer has only if the detector has learned gaps. That depends on the speed of the machine.
+LEARNED = re.compile(r".*\.(arrivals\[\]|calibration\[\]|histogram\[\]|gaps_seconds\[\]|jitter_seconds|after_day|timeout_reason)([.\[].*)?")
 Job = Callable[[], list[Finding]]
 KEEP = "The manual of that release shows it, so programs may depend on it."
 READ = "Keep reading what the release stored: a layout that changes needs the next number, and the old one its own branch."
@@ -65,13 +71,16 @@ def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
 
 
 def check_scene(build: Build, release: Interfaces, scene: Script) -> list[Finding]:
-    return compare_scene(release, scene, play(build, scene))
+    return compare_scene(release, scene, play(build, scene, JUDGES_REAL_TIME))
 
 
 def compare_scene(release: Interfaces, scene: Script, outcome: Outcome) -> list[Finding]:
     if outcome.failure:
         return [stopped(release.version, f"the script {scene.__name__}", outcome.failure)]
-    findings = list(broken(release.version, release.promises(snapshot_of(scene)), outcome.facts, KEEP, shapes.keeps))
+    promised = release.promises(snapshot_of(scene))
+    if scene in (of_detector.requests, of_detector.web) and not JUDGES_REAL_TIME:
+        promised = {key: value for key, value in promised.items() if key in outcome.facts or not LEARNED.fullmatch(key[1])}
+    findings = list(broken(release.version, promised, outcome.facts, KEEP, shapes.keeps))
     # An object that is gone stands for its keys.
     gone = tuple(finding.name + separator for finding in findings for separator in ".[")
     return [finding for finding in findings if not finding.name.startswith(gone)]

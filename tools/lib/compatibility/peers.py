@@ -157,11 +157,11 @@ def teach(detector: StagedDetector, samples: int, *nodes: Node) -> None:
 
 
 def introduce(detector: StagedDetector, *nodes: Node) -> None:
-    """Sends ten heartbeats, and waits until the detector has read them. That makes a new node trusted.
+    """Sends twelve heartbeats, and waits until the detector has read them. A new node is then trusted, and can take part in a hold.
 
     Unlike `teach`, it needs no learned gap. A detector learns none while it wakes late.
     """
-    for _ in range(10):
+    for _ in range(12):
         for node in nodes:
             node.send()
         time.sleep(INTERVAL)

@@ -61,13 +61,13 @@ def next_message(response: HTTPResponse, kind: str) -> Any:
 
 
 def see_stream(detector: StagedDetector, query: str, *kinds: str) -> None:
-    """Notes the first server-sent message of each kind."""
+    """Notes the server-sent messages of these kinds, until one of each has come."""
     with detector.http(f"/api/v1/events?{query}") as response:
         note_route(detector, f"GET /api/v1/events?{query}", response)
         missing, beacons = set(kinds), 0
         for kind, data in messages(response) if missing else ():
-            if kind in missing:
-                missing.remove(kind)
+            if kind in kinds:
+                missing.discard(kind)
                 detector.stage.see(f"server-sent {kind}", data)
             beacons += kind == "beacon"
             if not missing or beacons > PATIENCE:

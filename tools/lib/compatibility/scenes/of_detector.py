@@ -42,6 +42,14 @@ def token(stage: Stage) -> dict[str, str]:
     return {"Authorization": f"Bearer {(stage.folder / 'all.token').read_text().strip()}"}
 
 
+def teach_if_timed(detector: StagedDetector, *nodes: Node) -> None:
+    """A detector that keeps waking late learns no gaps. So only a timed run has the keys that `checking.LEARNED` lists."""
+    if detector.stage.is_timed:
+        teach(detector, 30, *nodes)
+    else:
+        introduce(detector, *nodes)
+
+
 def fall_silent(detector: StagedDetector, node: Node) -> int:
     """The node's last heartbeat arrives twice. Returns the sequence of the suspicion, which says so."""
     def suspicion() -> Any:
@@ -64,7 +72,7 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Staged
         f"--join-within 1s {options}", serves=serves)
     feed = Feed(detector)
     up, resting, gone, down = (Node(name, detector) for name in ("lab/up", "lab/resting", "lab/gone", "hasty/down"))
-    teach(detector, 30, up, resting, gone, down)
+    teach_if_timed(detector, up, resting, gone, down)
     last_suspicion = fall_silent(detector, down)
     gone.send(LONG | GOODBYE)
     up.sockets[0].send(b"no heartbeat")
@@ -130,7 +138,7 @@ def requests(stage: Stage) -> None:
 
 def thresholds(stage: Stage, detector: StagedDetector) -> None:
     """A threshold replaces only the rule of a policy. The model decides the timeouts, so only their keys are promised."""
-    teach(detector, 30, Node("tuned/up", detector))
+    teach_if_timed(detector, Node("tuned/up", detector))
     options = f"--group tuned {detector.asking}"
 
     def note_policies(change: str) -> None:
@@ -151,7 +159,7 @@ def forget_sender(detector: StagedDetector, variant: str, **target: str) -> None
     node = Node("eager/up", detector)
 
     def forget() -> Any:
-        teach(detector, 5, node)
+        introduce(detector, node)
         node.send()
         return detector.ask("forget", **target).get("sending")
     detector.stage.see(f"request forget {variant}", {"sending": until("a forgotten node that still sends", forget)})
@@ -234,7 +242,7 @@ def holds(stage: Stage) -> None:
     detector = StagedDetector(stage, f"detect --config phi.yaml {levels(policy)}")
     feed = Feed(detector)
     nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
-    teach(detector, 25, *nodes)
+    introduce(detector, *nodes)
     feed.see(kind="hold", code="begins")
     held = until("a held node", lambda: [
         answer for node in nodes if "held_seconds" in (answer := detector.ask("explain", node=node.name))])

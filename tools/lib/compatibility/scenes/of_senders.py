@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import until
 
-from ..peers import FAILURE, LONG, Node, Relay, StagedDetector, see_event, teach
+from ..peers import FAILURE, LONG, Node, Relay, StagedDetector, introduce, see_event
 from ..stage import PATIENCE, Stage
 from ..web import see_metrics, see_route
 from .invitations import free_address
@@ -65,7 +65,7 @@ def behind_relay(stage: Stage, settings: dict[str, object], options: str = "") -
 def start_relay(detector: StagedDetector) -> Relay:
     """A relay through which the detector has heard the nodes in `CARRIED`."""
     relay = Relay(detector)
-    teach(detector, 30, *(Node(name, relay) for name in CARRIED))
+    introduce(detector, *(Node(name, relay) for name in CARRIED))
     return relay
 
 
