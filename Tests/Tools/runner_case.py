@@ -28,7 +28,7 @@ class RunnerCase(unittest.TestCase):
         for name in (".build/debug/phi", ".venv/bin/python", "bin/swift", *(f"tools/{name}" for name in ("outside", "compat", "commands", "pages", "setup"))):
             self.program(name, "echo one")
         self.program("bin/swiftc", "exit 0")
-        self.write("tools/budgets.txt")
+        self.write("Tests/budgets.txt")
 
     def program(self, name, line):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)

@@ -81,36 +81,36 @@ class Table(unittest.TestCase):
                 table(text)
 
     def test_the_quick_run_tests_every_module(self):
-        budgets = Budgets(ROOT / "tools/budgets.txt")
+        budgets = Budgets(ROOT / "Tests/budgets.txt")
         quick = {job.partition("/")[0] for job in budgets.rows if not budgets.is_left_to_all(job)}
         self.assertEqual({*Modules(ROOT).files, "Python"} & {job.partition("/")[0] for job in budgets.rows} - quick, set())
 
 
 class Runs(RunnerCase):
     def test_a_job_without_a_quick_budget_is_left_to_all(self):
-        self.write("tools/budgets.txt", "- 9 90% UnitTests/A.swift")
+        self.write("Tests/budgets.txt", "- 9 90% UnitTests/A.swift")
         tests = [unit("a"), unit("b", 2), "UnitTests.S/c/B.swift:1:1"]
         self.assertEqual(self.last_line(0, tests), "1 passed, 0 failed, 2 skipped")
         self.assertEqual(self.last_line(0, tests, "--filter", "A.swift"), "2 passed, 0 failed, 0 skipped")
         self.assertIn("passed: UnitTests/A.swift", self.output(0, tests + WITH_KEYS, "--all"))
 
     def test_the_longest_job_starts_first_and_its_share_chooses_its_lane(self):
-        self.write("tools/budgets.txt", "5 5 90% ATests\n9 9 90% BTests\n2 2 10% CTests")
+        self.write("Tests/budgets.txt", "5 5 90% ATests\n9 9 90% BTests\n2 2 10% CTests")
         log = self.log(self.output(0, [f"{name}Tests.S/a/A.swift:1:1" for name in "ABC"], "--computing", "1", "--waiting", "9"))
         places = [log.index(text) for text in ("started: CTests", "started: BTests", "passed: BTests", "started: ATests")]
         self.assertEqual(places, sorted(places))
 
     def test_a_job_over_its_budget_is_printed_and_fails_only_a_release(self):
-        self.write("tools/budgets.txt", "0 0 90% UnitTests")
+        self.write("Tests/budgets.txt", "0 0 90% UnitTests")
         self.assertIn("over its budget: UnitTests", self.output(0, [unit("a")]))
         self.assertIn("over its budget: UnitTests", self.output(1, [unit("a")], "--enforce-budgets").partition("Failures:")[2])
-        self.write("tools/budgets.txt", "1e9 0 90% UnitTests\n1e9 0 90% build\n1e9 0 90% all jobs")
+        self.write("Tests/budgets.txt", "1e9 0 90% UnitTests\n1e9 0 90% build\n1e9 0 90% all jobs")
         self.output(0, [unit("a")], "--enforce-budgets")
         self.assertIn("no budget: OtherTests", self.output(1, ["OtherTests.S/a/A.swift:1:1"], "--enforce-budgets"))
 
     def test_recording_keeps_the_heading_and_the_other_rows(self):
-        self.write("tools/budgets.txt", "# heading\n0 7 90% UnitTests\n- 3 10% GoneTests")
+        self.write("Tests/budgets.txt", "# heading\n0 7 90% UnitTests\n- 3 10% GoneTests")
         self.assertNotIn("over its budget", self.output(0, [unit("a")], "--record-budgets"))
-        budgets = Budgets(self.root / "tools/budgets.txt")
+        budgets = Budgets(self.root / "Tests/budgets.txt")
         self.assertEqual((budgets.heading, budgets.rows["UnitTests"].all, budgets.rows["GoneTests"].all), (["# heading"], 7, 3))
         self.assertIn("a budget, but no job: GoneTests", self.output(0, [unit("a"), *WITH_KEYS], "--all"))

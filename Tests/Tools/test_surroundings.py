@@ -38,8 +38,10 @@ class Surroundings(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
         shutil.copytree(ROOT / "tools/lib", self.root / "tools/lib")
-        for name in ("test", "debug-flags.txt", "budgets.txt"):
+        for name in ("test", "debug-flags.txt"):
             shutil.copy(ROOT / "tools" / name, self.root / "tools")
+        (self.root / "Tests").mkdir()
+        (self.root / "Tests/budgets.txt").touch()
         executable = self.root / ".build/debug/phiPackageTests.xctest"
         executable.parent.mkdir(parents=True)
         executable.write_text(EXECUTABLE)

@@ -1,4 +1,4 @@
-"""The table of what each job of tools/test may cost. The first lines of tools/budgets.txt explain its columns."""
+"""The table of what each job of tools/test may cost. The first lines of Tests/budgets.txt explain its columns."""
 import resource
 import subprocess
 import tempfile
