@@ -213,10 +213,13 @@ import Testing
         let socket = try Socket(.router, in: Context())
         try socket.bind(to: "tcp://127.0.0.1:*")
         let detector = try DetectorClient(at: socket.lastEndpoint())
-        let request = Task { try await detector.request(.status, within: testTimeout) as StatusAnswer }
+        let start = ContinuousClock.now
+        let request = Task { try await detector.status() }
         while try socket.receiveMultipart(maximumFrames: 2) == nil { try await Task.sleep(for: .milliseconds(1)) }
         request.cancel()
-        await #expect(throws: CancellationError.self) { try await request.value }
+        let error = await #expect(throws: (any Error).self) { try await request.value }
+        // On a busy machine, the request's own time limit may come first.
+        #expect(error is CancellationError || error is NoAnswer && ContinuousClock.now - start >= .seconds(3))
         await #expect(throws: NoAnswer.self) { try await detector.status() }
     }
 

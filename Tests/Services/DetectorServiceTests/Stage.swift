@@ -134,10 +134,10 @@ extension Stage {
         }
         try #require(areHeard, "the service has not got \(count) heartbeats")
     }
-    /// From now on, a silent node is soon suspected. On a busy machine, a living one may be suspected too.
+    /// From now on, the timeout is 27 intervals. On a busy machine, a living one may be suspected too.
     func shortenTimeouts() throws {
         var client = try ControlClient(endpoint: control)
-        let request = TuneRequest(level: "suspect", policy: try Policy(parsing: "timeout=1s"), scope: .everyone)
+        let request = TuneRequest(level: "suspect", policy: .phi(0.4), scope: .everyone)
         let _: TuneAnswer = try client.request(.tune(request), within: testTimeout)
     }
     /// A node's timeout and the time left until its deadline, in seconds.
