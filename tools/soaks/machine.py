@@ -188,7 +188,7 @@ class Site:
         self.web.run("dpkg --purge phi-agent; test ! -e /etc/phi -a ! -L /usr/bin/phi; ! systemctl is-active phi-beat@web")
 
     def upgrade(self) -> None:
-        """state, keys, names, and drop-ins outlast an upgrade, and the earlier detector sees a plain goodbye"""
+        """state, keys, names, and drop-ins outlast an upgrade, and the earlier detector understands the new agent"""
         self.monitor.run(f"""{INSTALL} earlier/phi_*
             mkdir /etc/systemd/system/phi.service.d
             printf '[Service]\\nLoadCredential=url:/etc/phi/slack.url\\n' > /etc/systemd/system/phi.service.d/own.conf
