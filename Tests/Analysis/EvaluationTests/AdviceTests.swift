@@ -59,7 +59,8 @@ extension PolicyTable {
 }
 
 @Suite struct `Pasted advice` {
-    @Test(arguments: historySeeds(24, quickly: 6)) func `quiets the stalls, keeps the outages, and shortens no timeout`(
+    @Test(.slow, arguments: historySeeds(24, quickly: 6))
+    func `quiets the stalls, keeps the outages, and shortens no timeout`(
         seed: UInt64
     ) throws {
         var random = SplitMix64(seed: seed)

@@ -1,4 +1,5 @@
 import Foundation
+import PhiTestSupport
 import Testing
 
 @testable import PhiEvaluation
@@ -27,7 +28,7 @@ private let known = ChenNFDS(interval: 1, shift: 1.5, loss: 0.05) { 1 - exp(-$0 
         #expect(deaf.mistakeRecurrence == nil && deaf.queryAccuracy == 0)
     }
     /// There are about 4,900 mistakes. Their count has a standard error of 1.4 %, their mean duration one of about 1 %.
-    @Test func `has the reference quality in a simulation`() {
+    @Test(.slow) func `has the reference quality in a simulation`() {
         let report = simulated(heartbeats: 400_000, seed: 1)
         #expect(isClose(report.mistakeRecurrence.map { $0 / 81.3654 }, 1, within: 0.05))
         #expect(isClose(report.mistakeRate.map { $0 * 81.3654 }, 1, within: 0.05))

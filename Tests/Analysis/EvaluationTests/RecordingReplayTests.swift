@@ -148,7 +148,9 @@ import Testing
     private let folder = FileManager.default.temporaryDirectory.appendingPathComponent("phirec-\(UUID().uuidString)")
         .path
 
-    @Test(arguments: ["normal", "adaptive", "akka,max-sample-size=50", "fixed,timeout=900ms", "empirical,window=30"])
+    @Test(
+        .slow,
+        arguments: ["normal", "adaptive", "akka,max-sample-size=50", "fixed,timeout=900ms", "empirical,window=30"])
     func `repeats the recorded decisions to the nanosecond`(text: String) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: text)
@@ -167,7 +169,7 @@ import Testing
         #expect(later.count > 50 && later.elementsEqual(events.suffix(later.count)))
     }
 
-    @Test(arguments: [1 << 30, 20_000] as [Int64])
+    @Test(.slow, arguments: [1 << 30, 20_000] as [Int64])
     func `under another policy makes that policy's decisions, for any number of files`(fileSize: Int64) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let choice = try DetectorSpec(parsing: "normal")

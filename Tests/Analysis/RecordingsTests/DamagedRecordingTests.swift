@@ -69,7 +69,7 @@ import Testing
         }
     }
 
-    @Test func `never yields an input that was not recorded`() throws {
+    @Test(.slow) func `never yields an input that was not recorded`() throws {
         for index in good.indices {
             for flip: UInt8 in [1, 0x80, 0xFF] {
                 var bytes = good

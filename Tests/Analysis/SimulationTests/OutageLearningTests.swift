@@ -47,7 +47,9 @@ private struct PunctualNode {
 }
 
 @Suite struct `An outage is not lateness` {
-    @Test(arguments: 0..<72 as Range<UInt64>) func `one of any length makes a node cautious only briefly`(seed: UInt64)
+    @Test(.slow, arguments: 0..<72 as Range<UInt64>) func `one of any length makes a node cautious only briefly`(
+        seed: UInt64
+    )
         throws
     {
         var node = PunctualNode(seed: seed)

@@ -20,7 +20,7 @@ import Testing
         return ["steady": all, "calm": all, "stalling": stalling, "lossy": Set(lossy)]
     }
 
-    @Test(arguments: seeds(40, quickly: 6)) func `changes no timeout, silence, or count`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds(40, quickly: 6)) func `changes no timeout, silence, or count`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let lives = lives(using: &random)
         var restarted = try DefaultDetector()

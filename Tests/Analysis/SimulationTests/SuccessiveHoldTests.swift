@@ -1,12 +1,13 @@
 import PhiAccrual
 import PhiNetworkProfiles
 import PhiSimulation
+import PhiTestSupport
 import Testing
 
 @Suite struct `A node that dies while one hold follows another` {
     /// Found live, on a machine that was so busy that all nodes seemed to hesitate several times a second: each hold gave the dead
     /// nodes more time, and many were never suspected.
-    @Test(arguments: ["timeout=1050ms", "mistakes=1/1h,within=4s"])
+    @Test(.slow, arguments: ["timeout=1050ms", "mistakes=1/1h,within=4s"])
     func `is suspected after its timeout and one time to reconnect`(policy: String) throws {
         let cuts = stride(from: 5000, to: 55_000, by: 300).map { "at \($0)ms cut all for=150ms" }
         let lines = ["nodes 500 group=web", "learn 60s", "run 60s", "network delay=1ms", "at 10s crash 8"] + cuts

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTestSupport
 import PhiTraces
 import Testing
 
@@ -79,7 +80,7 @@ import Testing
         #expect(reading.error?.description.hasSuffix("save the file as UTF-8") == true, "\(context)")
     }
 
-    @Test(arguments: Format.allCases.indices) func `does not change its samples`(index: Int) throws {
+    @Test(.slow, arguments: Format.allCases.indices) func `does not change its samples`(index: Int) throws {
         let format = Format.allCases[index]
         let names = ["Склад-1", "Tür-2", "倉庫-3"]
         let clean = try Saving().read(Format.commas.lines(names: names, note: "door"))
@@ -95,7 +96,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Format.allCases.indices) func `is an error at the first name that is no text`(index: Int) throws {
+    @Test(.slow, arguments: Format.allCases.indices) func `is an error at the first name that is no text`(index: Int)
+        throws
+    {
         let format = Format.allCases[index]
         // In each list, two names differ only in bytes that are no text.
         for names in [["hall-1", "B¤ro-2", "B¦ro-2"], ["¤-1", "¦-1", "hall-3"]] {

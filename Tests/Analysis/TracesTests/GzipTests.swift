@@ -1,3 +1,4 @@
+import PhiTestSupport
 import Testing
 
 @Suite struct `A gzipped trace` {
@@ -50,7 +51,7 @@ import Testing
             #expect(reading.error != nil || reading.rows == trace.rows)
         }
     }
-    @Test func `may not unpack to any size`() throws {
+    @Test(.slow) func `may not unpack to any size`() throws {
         let member = try gzipped("#" + String(repeating: " ", count: 1_000_000) + "\n")
         let error = Reading(try gzipped(header + "a,1,,5\n") + repeatElement(member, count: 1000).joined()).error
         #expect(error?.reason.hasPrefix("the gzip data unpacks to more than 250 times its size") == true)

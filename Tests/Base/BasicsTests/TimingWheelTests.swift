@@ -85,7 +85,7 @@ import Testing
         #expect(isLeft)
     }
 
-    @Test(arguments: 0..<16 as Range<UInt64>) func `agrees with a sorted array`(seed: UInt64) {
+    @Test(.slow, arguments: 0..<16 as Range<UInt64>) func `agrees with a sorted array`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var (wheel, agenda) = (TimingWheel(), Agenda())
         // The origin of a clock can be anywhere, even before 0.

@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct `A suspicion that may be over` {
     /// Nodes die and return in batches of events, and commands fail and are repeated at any time.
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<20 as Range<UInt64>)
     func `gets a command without recoveries if it holds, and only then`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let bench = try HookBench(jobs: 10, retries: 1000, hearsOfRecoveries: false)

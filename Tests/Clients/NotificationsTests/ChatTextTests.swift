@@ -48,7 +48,7 @@ import Testing
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    @Test(arguments: 0..<120 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<120 as Range<UInt64>)
     func `fits, keeps its first line and its link, and loses nothing while there is room`(seed: UInt64) throws {
         let delivery = randomDelivery(seed: seed)
         let sent = try sentText(delivery)

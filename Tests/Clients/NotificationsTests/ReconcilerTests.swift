@@ -154,7 +154,7 @@ import Testing
         #expect(bench.messages.count == 1000 && bench.accepted.count <= 21)
     }
 
-    @Test func `that stays away costs bounded memory, and still gets the end of what it knows`() {
+    @Test(.slow) func `that stays away costs bounded memory, and still gets the end of what it knows`() {
         var bench = Bench(.webhook)
         bench.update(a)
         bench.run(for: .zero)

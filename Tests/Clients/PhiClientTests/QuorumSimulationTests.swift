@@ -148,7 +148,7 @@ private struct Transcript {
         return transcript
     }
 
-    @Test func `has no verdict without a quorum, and each death that a quorum sees`() throws {
+    @Test(.slow) func `has no verdict without a quorum, and each death that a quorum sees`() throws {
         var suspicions = 0
         let all = seeds(1000, quickly: 90)
         for seed in all {

@@ -15,7 +15,7 @@ struct `A pause of alerts` {
 
     private static func group(_ name: String) -> NodeTarget { .all(NodeSelection(groups: [name])) }
 
-    @Test(arguments: historySeeds(200, quickly: 30))
+    @Test(.slow, arguments: historySeeds(200, quickly: 30))
     func `spares people exactly while it covers a node, and hides no death`(seed: UInt64) throws {
         var history = AlertPauseHistory(seed: seed)
         for _ in 0..<60 { try history.takeStep() }

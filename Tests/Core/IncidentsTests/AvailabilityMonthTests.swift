@@ -185,7 +185,8 @@ private struct PlainAvailability {
 @Suite struct `The availability of a simulated month` {
     private static let now = Timestamp(unixNanoseconds: SimulatedMonth.start + 30 * day + 300 * minute)
 
-    @Test(arguments: [1] as [UInt64]) func `agrees with a plain computation from its events`(seed: UInt64) throws {
+    @Test(.slow, arguments: [1] as [UInt64]) func `agrees with a plain computation from its events`(seed: UInt64) throws
+    {
         let events = SimulatedMonth(seed: seed).events
         let seen = Set(events.map { if case .notice(let notice) = $0 { notice.code } else { "" } })
         let codes = [

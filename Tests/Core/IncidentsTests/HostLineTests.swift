@@ -14,7 +14,8 @@ struct `The line about the machine of a node` {
         watch.set(names, .suspected, at: seconds, cause: "timeout") { $0.silenceSeconds = 3 }
     }
 
-    @Test(arguments: 0..<60 as Range<UInt64>) func `changes no message and no time of an incident`(seed: UInt64) {
+    @Test(.slow, arguments: 0..<60 as Range<UInt64>) func `changes no message and no time of an incident`(seed: UInt64)
+    {
         var random = SplitMix64(seed: seed)
         var plain = Watch(datacenter)
         var told = plain

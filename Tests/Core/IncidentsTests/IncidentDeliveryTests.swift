@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiIncidents
+import PhiTestSupport
 import Testing
 
 @testable import PhiEvents
@@ -146,7 +147,7 @@ private func racks() -> Watch {
         #expect(watch.tracker.open.isEmpty == (forgottenAt > 0))
     }
 
-    @Test(arguments: [1, 12_000], [101.0, 200])
+    @Test(.slow, arguments: [1, 12_000], [101.0, 200])
     mutating func `keeps its incident in a flood of names, which takes bounded memory`(groups: Int, droppedAt: Double) {
         watch.set(["db/db-1"], .forgotten, at: 50, cause: "displaced")
         let names = (0..<12_000).map { "many-\($0 % groups)/n\($0)" }

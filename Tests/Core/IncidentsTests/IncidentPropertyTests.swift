@@ -97,7 +97,9 @@ private struct Coverage {
 }
 
 @Suite struct `Incidents of any history` {
-    @Test(arguments: seeds(30, quickly: 8)) func `cover each node that stays down, and each ends once`(seed: UInt64)
+    @Test(.slow, arguments: seeds(30, quickly: 8)) func `cover each node that stays down, and each ends once`(
+        seed: UInt64
+    )
         throws
     {
         var random = SplitMix64(seed: seed)
@@ -155,7 +157,7 @@ private struct Coverage {
         }
     }
 
-    @Test(arguments: withSlow([(100_000, 1)], quickly: []) + [(6000, 3)])
+    @Test(.slow, arguments: withSlow([(100_000, 1)], quickly: []) + [(6000, 3)])
     func `are few and small with many nodes and label values`(count: Int, every: Int) throws {
         var watch = Watch([:])
         let nodes = try (0..<count).map { try NodeIdentity(group: "g", name: "n\($0)") }

@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func `that are damaged are refused, or heal`() {
+    @Test(.slow) func `that are damaged are refused, or heal`() {
         let (bytes, settings) = (watch.saved, watch.tracker.settings)
         var random = SplitMix64(seed: 1)
         for _ in 0..<200 {

@@ -22,7 +22,7 @@ struct `The search in a body` {
         #expect((search.outcome(warning: nil) == .success()) == body.contains(expected))
     }
 
-    @Test(arguments: [0, 1]) func `ends with the first MiB`(excess: Int) {
+    @Test(.slow, arguments: [0, 1]) func `ends with the first MiB`(excess: Int) {
         var search = BodySearch(for: "UP")
         search.read([UInt8](repeating: 0, count: BodySearch.maxBytes - 2 + excess))
         #expect(!search.hasEnough)

@@ -6,7 +6,7 @@ import PhiTestSupport
 import Testing
 
 struct `A prober with its detector` {
-    @Test(arguments: historySeeds(32, quickly: 6))
+    @Test(.slow, arguments: historySeeds(32, quickly: 6))
     func `shows each dead target, blames no living one, and invents no recovery`(seed: UInt64) throws {
         var life = try ProberLife(seed: seed)
         try life.run(episodes: 14)
@@ -25,7 +25,8 @@ struct `A prober with its detector` {
     private func node(_ name: String) throws -> NodeIdentity { try NodeIdentity(group: "g", name: name) }
 
     /// Servers 1 to 3 can be in the plan by their address, and 4 to 6 by a name each. Every second one is dead.
-    @Test(arguments: 0..<10 as Range<UInt64>) func `follows each new plan, and invents no recovery`(seed: UInt64) throws
+    @Test(.slow, arguments: 0..<10 as Range<UInt64>) func `follows each new plan, and invents no recovery`(seed: UInt64)
+        throws
     {
         var random = SplitMix64(seed: seed)
         var world = try world()

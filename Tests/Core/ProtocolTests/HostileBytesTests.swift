@@ -146,7 +146,7 @@ import Testing
             }
         }
     }
-    @Test func `never trap in 100,000 random variants`() {
+    @Test(.slow) func `never trap in 100,000 random variants`() {
         var random = SplitMix64(seed: 20_260_101)
         var (accepted, reasons): (Int, [MalformedHeartbeat: Int]) = (0, [:])
         for number in 0..<100_000 {

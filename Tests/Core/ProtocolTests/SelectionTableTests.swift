@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiEvents
+import PhiTestSupport
 import Testing
 
 @Suite struct `A table of selections` {
@@ -19,7 +20,7 @@ import Testing
         return NodeSelection(groups: groups, names: NameList(names), labels: labels)
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<20 as Range<UInt64>)
     func `finds each selection that contains a node, once, and no other`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var selections = (0..<200).map { _ in selection(&random) }

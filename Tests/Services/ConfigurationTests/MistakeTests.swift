@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTestSupport
 import Testing
 
 @testable import PhiConfiguration
@@ -338,7 +339,7 @@ import Testing
             ])
     }
 
-    @Test func `is reported if too many groups and nodes have their own policies`() {
+    @Test(.slow) func `is reported if too many groups and nodes have their own policies`() {
         func nodes(_ range: ClosedRange<Int>) -> String {
             "{\(range.map { "a/\($0): {levels: suspect=phi=8}" }.joined(separator: ", "))}"
         }

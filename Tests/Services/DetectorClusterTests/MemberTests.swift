@@ -214,7 +214,7 @@ import Testing
         #expect(feed.last == "trusted 1, life 2, 1 vote")
     }
 
-    @Test mutating func `have one hold, and then write many deaths in batches`() throws {
+    @Test(.slow) mutating func `have one hold, and then write many deaths in batches`() throws {
         for node in 0..<250 { try cluster.publish(.trusted, of: "\(node)", by: "a", "b") }
         cluster.members["a"]?.note(isListening: true, holds: [GroupName("g")], at: cluster.now)
         #expect(!feed.contains("begins"))
@@ -300,7 +300,7 @@ import Testing
 }
 
 @Suite struct `Three detectors whose transactions are late or lost` {
-    @Test(arguments: seeds(60, quickly: 15)) func `publish no verdict without a majority, and agree in the end`(
+    @Test(.slow, arguments: seeds(60, quickly: 15)) func `publish no verdict without a majority, and agree in the end`(
         seed: UInt64
     ) throws {
         var (random, cluster) = (SplitMix64(seed: seed), SimulatedCluster(["a", "b", "c"]))

@@ -10,7 +10,9 @@ import Testing
 /// The promise: a listener gets the same lines alone and among others, whenever it joins and however slowly it reads.
 /// The converse: listeners that would get the same lines cause the work of one.
 @Suite struct `The tables of listeners of members` {
-    @Test(arguments: seeds(120, quickly: 30)) func `give each listener the lines that it would get alone`(seed: UInt64)
+    @Test(.slow, arguments: seeds(120, quickly: 30)) func `give each listener the lines that it would get alone`(
+        seed: UInt64
+    )
         throws
     {
         var world = World(seed: seed, isTroubled: !seed.isMultiple(of: 3))
@@ -25,7 +27,8 @@ import Testing
         #expect(world.tables.entries == 0)
     }
 
-    @Test(arguments: seeds(30, quickly: 10)) func `become one for each interest, although the fleet keeps changing`(
+    @Test(.slow, arguments: seeds(30, quickly: 10))
+    func `become one for each interest, although the fleet keeps changing`(
         seed: UInt64
     ) throws {
         var world = World(seed: seed, isTroubled: false)

@@ -66,7 +66,7 @@ import Testing
         stage.service.stop()
     }
 
-    @Test func `keeps its policies if a new configuration has too many`() throws {
+    @Test(.slow) func `keeps its policies if a new configuration has too many`() throws {
         let stage = try Stage()
         var old = ServiceConfiguration()
         (old.model, old.policies) = (DetectorSpec(NormalModel.Parameters()), groups(0))

@@ -97,7 +97,7 @@ import Testing
         stage.service.stop()
     }
 
-    @Test func `suspects no node after it closed the socket for heartbeats and opened it again`() throws {
+    @Test(.slow) func `suspects no node after it closed the socket for heartbeats and opened it again`() throws {
         let stage = try Stage { $0.suspicion.onClose = .intervals(2) }
         var audience = try stage.audience()
         let publishers = try (1...20).map { try stage.publisher("edge-\($0)") }

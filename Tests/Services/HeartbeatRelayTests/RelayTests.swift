@@ -191,7 +191,7 @@ import Testing
         stage.relay.stop()
     }
 
-    @Test func `counts the heartbeats that a slow detector misses, and sends them to the others`() throws {
+    @Test(.slow) func `counts the heartbeats that a slow detector misses, and sends them to the others`() throws {
         let stage = try RelayStage(detectors: 2)
         let node = try stage.node()
         let quick = try stage.detector(0)

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiEvents
+import PhiTestSupport
 import Testing
 
 @testable import PhiStateStore
@@ -15,7 +16,9 @@ import Testing
         return .transition(sequence, of: node, to: verdict, at: Bool.random(using: &random) ? "suspect" : "evict")
     }
 
-    @Test(arguments: 0..<4 as Range<UInt64>) func `keep the state through any kill, and little else`(seed: UInt64)
+    @Test(.slow, arguments: 0..<4 as Range<UInt64>) func `keep the state through any kill, and little else`(
+        seed: UInt64
+    )
         throws
     {
         var random = SplitMix64(seed: seed)

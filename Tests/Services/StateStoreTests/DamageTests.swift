@@ -38,7 +38,7 @@ import Testing
         #expect(scratch.lost.contains(LossNote.everything))
     }
 
-    @Test func `loses only the rows of a damaged page, and names them`() throws {
+    @Test(.slow) func `loses only the rows of a damaged page, and names them`() throws {
         let whole = try prepared()
         // The first page has the list of tables, and an inner page leads to all rows of its table.
         let kinds = Array(try Data(contentsOf: URL(fileURLWithPath: whole.database))).enumerated().filter {
@@ -152,7 +152,7 @@ import Testing
 }
 
 @Suite struct `Damage while the service runs` {
-    @Test func `disables the state store until it is repaired`() throws {
+    @Test(.slow) func `disables the state store until it is repaired`() throws {
         let scratch = Scratch()
         try {
             let store = try scratch.open(at: 1000).store

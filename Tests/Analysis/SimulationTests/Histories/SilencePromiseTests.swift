@@ -6,7 +6,7 @@ import Testing
     /// In these, a node without an interval gets its name, and with it a policy, only after its heartbeat.
     private static let keptSeeds: [UInt64] = [531, 1510, 1934]
 
-    @Test(arguments: historySeeds(200, quickly: 12, kept: keptSeeds))
+    @Test(.slow, arguments: historySeeds(200, quickly: 12, kept: keptSeeds))
     func `keeps its promises about silence`(seed: UInt64) throws {
         for (node, breach) in try JudgedHistory(HistoryGenerator(seed: seed)).breaches {
             Issue.record("\(node): \(breach.promise.rawValue): \(breach.details)")

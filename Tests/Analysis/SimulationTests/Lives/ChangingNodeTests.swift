@@ -15,7 +15,7 @@ import Testing
     }
 
     /// The stalls of a former pace can be expected for thousands of steps, so some lives may take longer.
-    @Test func `after any changes of pace, sudden or gradual, and mostly within 500 steps`() throws {
+    @Test(.slow) func `after any changes of pace, sudden or gradual, and mostly within 500 steps`() throws {
         let all = seeds(120, quickly: 30)
         var slow = 0
         for seed in all {
@@ -79,7 +79,7 @@ import Testing
         expectAlike(try WatchedLife(past + present), try WatchedLife(present))
     }
 
-    @Test(arguments: cases(Spread.allCases, quicklyOneIn: 3), Spread.allCases) func `after a change of spread`(
+    @Test(.slow, arguments: cases(Spread.allCases, quicklyOneIn: 3), Spread.allCases) func `after a change of spread`(
         from: Spread, to: Spread
     ) throws {
         var draw = LifeGenerator(seed: 1)
@@ -108,7 +108,7 @@ import Testing
             try WatchedLife(present[0], beside: Array(present.dropFirst())))
     }
 
-    @Test(arguments: 0..<8 as Range<UInt64>) func `if it changes alone, and its neighbours keep their timeouts`(
+    @Test(.slow, arguments: 0..<8 as Range<UInt64>) func `if it changes alone, and its neighbours keep their timeouts`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)

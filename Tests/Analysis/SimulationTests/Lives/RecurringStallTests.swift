@@ -35,7 +35,7 @@ private struct StallingLife {
 }
 
 @Suite struct `A mistake is not repeated for ever` {
-    @Test(arguments: seeds(36, quickly: 6)) func `the sixth stall is covered, until some time after the last`(
+    @Test(.slow, arguments: seeds(36, quickly: 6)) func `the sixth stall is covered, until some time after the last`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)
@@ -88,7 +88,8 @@ private struct StallingLife {
                 == true)
     }
 
-    @Test(arguments: 0..<16 as Range<UInt64>) func `stalls beyond the maximum do not delay the detection of a crash`(
+    @Test(.slow, arguments: 0..<16 as Range<UInt64>)
+    func `stalls beyond the maximum do not delay the detection of a crash`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)

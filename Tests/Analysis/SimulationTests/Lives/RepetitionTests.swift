@@ -84,7 +84,7 @@ private struct RepeatingLife {
     enum Kind: CaseIterable { case bursts, phases, calendar, chance }
 
     /// A life is right if at most a tenth of the later half of its silences is suspected.
-    @Test(arguments: Kind.allCases) func `is expected, with or without a rhythm`(kind: Kind) throws {
+    @Test(.slow, arguments: Kind.allCases) func `is expected, with or without a rhythm`(kind: Kind) throws {
         let all = seeds(40, quickly: 10)
         let wrong = try all.filter { seed in
             var draw = LifeGenerator(seed: seed)
@@ -111,7 +111,7 @@ private struct RepeatingLife {
         #expect(watched.mistakes(in: life.indices) == (announced == 0 && distance == 250 ? 5 : 8))
     }
 
-    @Test(arguments: seeds(20, quickly: 5)) func `is not expected after four`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds(20, quickly: 5)) func `is not expected after four`(seed: UInt64) throws {
         var draw = LifeGenerator(seed: seed)
         let stall = LifeStep(gap: draw.number(7...12))
         var life = (0..<4).flatMap { _ in draw.steps(draw.count(9000...12_000), at: 1) + [stall] }

@@ -5,7 +5,7 @@ import Testing
 /// A seed gives a `Story`, and the real detector makes a `Feed` of it. An `Observer` gives that feed to the real tracker of
 /// incidents, and the `Judge` compares the alerts with the `Promise` of each absence.
 @Suite struct `An alert` {
-    @Test(arguments: historySeeds(24, quickly: 8))
+    @Test(.slow, arguments: historySeeds(24, quickly: 8))
     func `opens and ends when it was promised, however events are batched`(seed: UInt64) throws {
         let story = Story(seed: seed)
         let feed = Feed(story)

@@ -44,7 +44,7 @@ private struct RandomGaps {
         "mistakes=1/1d,initially=stated,within=never",
     ]
 
-    @Test(arguments: 0..<60 as Range<UInt64>) func `keep their order and their bounds in random lives`(
+    @Test(.slow, arguments: 0..<60 as Range<UInt64>) func `keep their order and their bounds in random lives`(
         seed: UInt64
     ) throws {
         var gaps = RandomGaps(seed: seed)

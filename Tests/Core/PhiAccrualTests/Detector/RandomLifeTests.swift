@@ -20,7 +20,8 @@ import Testing
         emitted.sorted { a, b in (instant(a), "\(a)") < (instant(b), "\(b)") }
     }
 
-    @Test(arguments: cases(0..<24 as Range<UInt64>, quicklyOneIn: 5)) func `a detector emits what a naive one emits`(
+    @Test(.slow, arguments: cases(0..<24 as Range<UInt64>, quicklyOneIn: 5))
+    func `a detector emits what a naive one emits`(
         seed: UInt64
     ) {
         let retention: Int64? = [nil, .seconds(300), .seconds(2)][Int(seed % 3)]

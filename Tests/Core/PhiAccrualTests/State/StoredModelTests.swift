@@ -10,13 +10,13 @@ import Testing
         ["adaptive", "normal", "normal,window=2,floor=0", "normal,window=50"]
         + Baseline.specimens.map { $0.split(separator: " ").joined(separator: ",") }
 
-    @Test(arguments: specimens, seeds(6, quickly: 2))
+    @Test(.slow, arguments: specimens, seeds(6, quickly: 2))
     func `continues exactly like the original`(text: String, seed: UInt64) throws {
         let interruption = Interruption(seed: seed)
         try interruption.run(DetectorSpec(parsing: text).parameters)
     }
 
-    @Test(arguments: specimens, seeds(3, quickly: 1))
+    @Test(.slow, arguments: specimens, seeds(3, quickly: 1))
     func `that was damaged is refused or keeps working`(text: String, seed: UInt64) throws {
         let damage = Damage(seed: seed)
         try damage.run(DetectorSpec(parsing: text).parameters)

@@ -114,19 +114,20 @@ extension VirtualStage {
         return (silences[0], silences[1])
     }
 
-    @Test(arguments: [0, 0.1, 0.5, 2, 10]) func `delays only its own nodes, and only by its delay`(delay: Double) throws
+    @Test(.slow, arguments: [0, 0.1, 0.5, 2, 10]) func `delays only its own nodes, and only by its delay`(delay: Double)
+        throws
     {
         let found = try secondsUntilSuspicions { $0 - .seconds(delay) }
         #expect(abs(found.direct - 3.2) < 0.1)
         #expect((delay - 0.15...delay + 0.5).contains(found.called - found.direct))
     }
 
-    @Test func `hides a dead node for at most half a minute`() throws {
+    @Test(.slow) func `hides a dead node for at most half a minute`() throws {
         let start = world.clock.now
         #expect((33...34).contains(try secondsUntilSuspicions { _ in start }.called))
     }
 
-    @Test(arguments: [2, 4, 9, 25]) func `gets no node suspected, and teaches nothing`(seconds: Int) throws {
+    @Test(.slow, arguments: [2, 4, 9, 25]) func `gets no node suspected, and teaches nothing`(seconds: Int) throws {
         let before = try world.stage.timeLeft(of: "called").usual
         let monitor = world.stage.service.monitor
         for _ in 0..<8 {

@@ -1,5 +1,6 @@
 import PhiEvents
 import PhiRequests
+import PhiTestSupport
 import Synchronization
 import Testing
 
@@ -22,7 +23,9 @@ import Testing
         func take() -> [Bool?] { all.withLock { exchange(&$0, with: []) } }
     }
 
-    @Test(arguments: 0..<50 as Range<UInt64>) func `is told of each wanted event at once, and of no other`(seed: UInt64)
+    @Test(.slow, arguments: 0..<50 as Range<UInt64>) func `is told of each wanted event at once, and of no other`(
+        seed: UInt64
+    )
         throws
     {
         var random = SplitMix64(seed: seed)

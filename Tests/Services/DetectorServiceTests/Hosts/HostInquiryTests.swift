@@ -145,7 +145,8 @@ private struct InquiryHistory {
         50 * Int.random(in: 1..<Int(limit / .milliseconds(50)), using: &random)
     }
 
-    @Test(arguments: seeds) func `closes a cut connection when it would have closed anyway`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds) func `closes a cut connection when it would have closed anyway`(seed: UInt64) throws
+    {
         var random = SplitMix64(seed: seed)
         let regular = try schedule(&random)
         var untouched = ModelKernel(regular, hasDataInFlight: random.chance(0.2)) { _ in false }
@@ -158,7 +159,9 @@ private struct InquiryHistory {
         #expect(history.isOver && history.answers.allSatisfy { !$0.answers })
     }
 
-    @Test(arguments: seeds) func `says only what is true, and leaves the connection as it was`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds) func `says only what is true, and leaves the connection as it was`(seed: UInt64)
+        throws
+    {
         var random = SplitMix64(seed: seed)
         let regular = try schedule(&random)
         let cut = 0..<time(below: regular.limit * 1.5, &random)
@@ -194,7 +197,9 @@ private struct InquiryHistory {
         }
     }
 
-    @Test(arguments: seeds) func `finds a frozen process in two seconds, and a cut link in six`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds) func `finds a frozen process in two seconds, and a cut link in six`(seed: UInt64)
+        throws
+    {
         var random = SplitMix64(seed: seed)
         let regular = try schedule(&random)
         let isCut = random.chance(0.5)
@@ -205,7 +210,9 @@ private struct InquiryHistory {
         #expect(history.answers.allSatisfy { $0.at - start <= (isCut ? 6000 : 2000) })
     }
 
-    @Test(arguments: seeds) func `hears no answer on a link that works only towards the detector`(seed: UInt64) throws {
+    @Test(.slow, arguments: seeds) func `hears no answer on a link that works only towards the detector`(seed: UInt64)
+        throws
+    {
         var random = SplitMix64(seed: seed)
         let regular = try schedule(&random)
         let kernel = ModelKernel(regular, hasDataInFlight: random.chance(0.2)) { _ in false }

@@ -6,7 +6,7 @@ import Testing
 @testable import PhiDetectorService
 
 @Suite struct `The labels of a node` {
-    @Test(arguments: 0..<100 as Range<UInt64>) func `do not swing between senders, and follow the survivor`(
+    @Test(.slow, arguments: 0..<100 as Range<UInt64>) func `do not swing between senders, and follow the survivor`(
         seed: UInt64
     ) throws {
         var random = SplitMix64(seed: seed)

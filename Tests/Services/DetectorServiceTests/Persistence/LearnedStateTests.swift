@@ -9,7 +9,7 @@ import Testing
 @Suite struct `What was learned about nodes` {
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
-    @Test func `is written a few times an hour for healthy, lossy, paused, and long dead nodes`() throws {
+    @Test(.slow) func `is written a few times an hour for healthy, lossy, paused, and long dead nodes`() throws {
         let fleet = try SteadyNodes(intervals: [1, 1, 1, 5, 30, 60, 86_400])
         fleet.nodes[6].isJob = true
         fleet.nodes[2].lossPeriod = 17
@@ -23,7 +23,7 @@ import Testing
         #expect((3 * 7...4 * 7).contains(fleet.writes - before))
     }
 
-    @Test(arguments: seeds(24, quickly: 4))
+    @Test(.slow, arguments: seeds(24, quickly: 4))
     func `lets a detector that is killed again and again find the dead nodes, and only those`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         func seconds(_ range: ClosedRange<Int>) -> Duration { .seconds(Int.random(in: range, using: &random)) }
@@ -64,7 +64,7 @@ import Testing
         #expect(fleet.suspected.count == 1)
     }
 
-    @Test func `is rarely written for a slow node that a restarted detector has not heard yet`() throws {
+    @Test(.slow) func `is rarely written for a slow node that a restarted detector has not heard yet`() throws {
         let fleet = try SteadyNodes(intervals: [86_400])
         fleet.run(for: .seconds(60))
         try fleet.kill(for: .seconds(1))
@@ -83,7 +83,7 @@ import Testing
         #expect(fleet.timeout(of: 0) > .seconds(60))
     }
 
-    @Test func `excuses only a run that was due while no detector listened`() throws {
+    @Test(.slow) func `excuses only a run that was due while no detector listened`() throws {
         for isExcused in [false, true] {
             let fleet = try SteadyNodes(intervals: [3600])
             fleet.nodes[0].isJob = true

@@ -59,7 +59,7 @@ import Testing
 
     private func sequences(_ page: EventPage?) -> [UInt64]? { page?.events.map(\.sequence) }
 
-    @Test(arguments: 0..<20 as Range<UInt64>) func `equals the log of the earlier run`(seed: UInt64) throws {
+    @Test(.slow, arguments: 0..<20 as Range<UInt64>) func `equals the log of the earlier run`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let capacity = Int.random(in: 1...200, using: &random)
         var pair = try Pair(capacity: capacity)

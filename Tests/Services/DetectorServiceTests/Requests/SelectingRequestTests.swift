@@ -79,7 +79,7 @@ private let selections = [
 
 /// The promise: the detector selects exactly what a client would that had fetched all nodes.
 @Suite struct `A request that lets the detector select` {
-    @Test(arguments: 0..<2 as Range<UInt64>) func `lists the nodes with a trait, and counts each other one`(
+    @Test(.slow, arguments: 0..<2 as Range<UInt64>) func `lists the nodes with a trait, and counts each other one`(
         seed: UInt64
     ) throws {
         let fleet = try MixedFleet(seed: seed)
@@ -102,7 +102,8 @@ private let selections = [
         }
     }
 
-    @Test(arguments: selections) func `forgets the nodes in some states, and no other`(selection: NodeSelection) throws
+    @Test(.slow, arguments: selections) func `forgets the nodes in some states, and no other`(selection: NodeSelection)
+        throws
     {
         let fleet = try MixedFleet(seed: 3)
         let before = try fleet.nodes()
@@ -141,7 +142,7 @@ private let selections = [
         #expect(review.unconcerned == ["g0"])
     }
 
-    @Test func `names a filter exactly if no node matches it, whichever nodes are asked for`() throws {
+    @Test(.slow) func `names a filter exactly if no node matches it, whichever nodes are asked for`() throws {
         // Some of these names, groups, and zones do not exist.
         var random = SplitMix64(seed: 6)
         func selection() -> NodeSelection {

@@ -15,7 +15,7 @@ import Testing
         return answer.open
     }
 
-    @Test func `alerts until the node has taken the place of a dead one, whose alert stays`() throws {
+    @Test(.slow) func `alerts until the node has taken the place of a dead one, whose alert stays`() throws {
         let world = try VirtualStage { $0.limits.nodes = 2 }
         let nodes = try ["a", "b"].map(world.start)
         try world.run(for: .seconds(20))
@@ -29,7 +29,7 @@ import Testing
         #expect(try world.newEvents().transitions(of: "new").last?.to == .trusted)
     }
 
-    @Test func `alerts for a node that tried once, also after a restart, until there is room`() throws {
+    @Test(.slow) func `alerts for a node that tried once, also after a restart, until there is room`() throws {
         let folder = try Folder()
         let world = try VirtualStage {
             $0.limits.nodes = 1
@@ -48,7 +48,7 @@ import Testing
         #expect(try open(in: world).isEmpty)
     }
 
-    @Test(arguments: [(10, false), (60, true)])
+    @Test(.slow, arguments: [(10, false), (60, true)])
     func `because of their rate alerts only if that lasts`(count: Int, alerts: Bool) throws {
         let world = try VirtualStage {
             $0.limits.newNodes?.rate = 1

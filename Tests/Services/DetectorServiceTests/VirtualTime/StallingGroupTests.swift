@@ -54,7 +54,7 @@ import Testing
         return try (ask(.detector(.whatIf(request))) as WhatIfAnswer).effect?.before.alerts
     }
 
-    @Test func `waits a minute after its restart too, and says so`() throws {
+    @Test(.slow) func `waits a minute after its restart too, and says so`() throws {
         try world.restart()
         try world.run(for: .seconds(10))
         #expect(try outlook(of: "b")?.explanation.contains("came back from a stall") == true)

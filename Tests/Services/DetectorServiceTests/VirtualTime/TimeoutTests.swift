@@ -34,7 +34,7 @@ import Testing
         #expect(try world.newEvents().transitions.map(\.to) == [.left])
     }
 
-    @Test func `forgets a node after a long silence, and announces it again when it comes back`() throws {
+    @Test(.slow) func `forgets a node after a long silence, and announces it again when it comes back`() throws {
         let world = try VirtualStage { $0.stated.retention = .seconds(60) }
         for _ in 0..<2 {
             try world.start("edge-1").isSilent = true

@@ -7,7 +7,7 @@ import Testing
 /// Each node in a table behaves as a model of its own would, whether it is gone, and whatever happens to other nodes and plans.
 /// Conversely, nodes share exactly what their group learns, and a new node or a new group inherits nothing.
 @Suite struct `A table of models` {
-    @Test(arguments: DetectorRegistry.all.map(\.name), seeds(12, quickly: 3))
+    @Test(.slow, arguments: DetectorRegistry.all.map(\.name), seeds(12, quickly: 3))
     func `gives each node the answers of a model of its own`(name: String, seed: UInt64) throws {
         try compare(DetectorSpec(parsing: name).parameters, seed: seed)
     }

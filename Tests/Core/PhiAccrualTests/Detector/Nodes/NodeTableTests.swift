@@ -220,7 +220,7 @@ extension NodeTable {
         return watch
     }
 
-    @Test func `gives their memory back, and watches the others as before`() throws {
+    @Test(.slow) func `gives their memory back, and watches the others as before`() throws {
         var watch = watch(retention: .seconds(20))
         for second in 100...1000 as ClosedRange<Int64> {
             watch.advanceIdeally(before: .seconds(second))
