@@ -98,6 +98,10 @@ final class TwoCopies: Sendable {
             }
         }
         guard let best else { return (nil, 0, isDamaged) }
+        // Its writer may have been killed before the flush, and the next version overwrites the other copy.
+        let file = openCopy(best.number, O_RDONLY)
+        defer { if file >= 0 { close(file) } }
+        if file >= 0 { _ = flushToDisk(file) }
         return (best.contents, best.number &+ 1, isDamaged)
     }
 
