@@ -7,7 +7,7 @@ import Testing
 @testable import PhiComparison
 
 @Suite struct `A detector comparison` {
-    @Test func `evaluates the whole recording, its halves, and bootstrap draws`() throws {
+    @Test(.slow) func `evaluates the whole recording, its halves, and bootstrap draws`() throws {
         let recording = SyntheticFamily.stationary.recording(seed: 4, nodes: 2, sent: 1400)
         var shares: [Double] = []
         let comparison = DetectorComparison(recording) { shares.append($0) }
@@ -30,7 +30,7 @@ import Testing
         #expect(results.judgedShare == Double(arrivals.count) / Double(recording.heartbeats.count))
     }
 
-    @Test(arguments: seeds(10, quickly: 1))
+    @Test(.slow, arguments: seeds(10, quickly: 1))
     func `counts no outage as a mistake, and names timeouts that give their rates`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let jitter = [1_000_000, 300_000_000].randomElement(using: &random)!

@@ -1,4 +1,5 @@
 import PhiAccrual
+import PhiTestSupport
 import Testing
 
 @testable import PhiComparison
@@ -33,7 +34,7 @@ import Testing
             baselines: [ParetoCurve(detector: "fixed", points: [point(3, 100), point(12, 25)])])
     }
 
-    @Test func `weighs a short fast trace like a long slow one`() throws {
+    @Test(.slow) func `weighs a short fast trace like a long slow one`() throws {
         let traces = [Self.trace([0.01], heartbeats: 400, period: 10), Self.trace([60], heartbeats: 1200, period: 50)]
         let table = try #require(OneSettingTable(try traces.map { try Self.costs($0) }))
         let three = try Self.row(table, .fixed(intervals: 3))

@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import PhiTestSupport
 import Testing
 
 @testable import PhiComparison
@@ -13,7 +14,7 @@ import Testing
         return Double(lost) / Double(all)
     }
 
-    @Test(arguments: SyntheticFamily.allCases) func `depends only on its seed, and is long enough`(
+    @Test(.slow, arguments: SyntheticFamily.allCases) func `depends only on its seed, and is long enough`(
         family: SyntheticFamily
     ) {
         let recording = family.recording(seed: seed)

@@ -115,7 +115,7 @@ extension Reading {
 }
 
 @Suite struct `A generated table` {
-    @Test(arguments: seeds(110, quickly: 12, kept: [43]))
+    @Test(.slow, arguments: seeds(110, quickly: 12, kept: [43]))
     func `is read rightly, or else it is ambiguous and Phi names the option that does`(seed: UInt64) {
         let table = GeneratedTable(seed: seed)
         let reading = Reading(table.text)
@@ -137,7 +137,7 @@ extension Reading {
         MadeTable(nil, beats) { "\($0.unixMilliseconds),\($0.node + 1)" }.read().expect(beats)
     }
 
-    @Test(arguments: ["time,sensor", "time,room", nil], [4, 10])
+    @Test(.slow, arguments: ["time,sensor", "time,room", nil], [4, 10])
     func `names the column of sensors that send bursts in turn`(header: String?, length: Int) {
         let beats = (0..<40 * 3 * length).map { row in
             let (round, place) = row.quotientAndRemainder(dividingBy: 3 * length)

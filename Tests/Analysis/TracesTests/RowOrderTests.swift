@@ -1,3 +1,4 @@
+import PhiTestSupport
 import Testing
 
 @Suite struct `The rows of a trace` {
@@ -31,7 +32,7 @@ import Testing
         let isSorted = reading.rows.map(\.arrival) == Array(0..<count)
         #expect(isSorted)
     }
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `show their nodes even if they are more than are sampled`(isSortedByNode: Bool) {
         let lines = (0..<42_000).map { row in
             let (node, second) = isSortedByNode ? (row / 21_000, row % 21_000) : (row % 2, row / 2)

@@ -14,9 +14,11 @@ import Testing
         MadeTable(nil) { "\($0.iso) \($0.name) \($0.number < 30 ? good : bad)" }
     }
 
-    @Test(arguments: [
-        "Connection failed", "Site is down", "host not responding", "is unhealthy", "DNS error", "Fehler",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "Connection failed", "Site is down", "host not responding", "is unhealthy", "DNS error", "Fehler",
+        ])
     func `has the same words in tables and logs`(failure: String) {
         for name in ["message", "status", nil] { Self.table(name, "Site is up", failure).read().expect(Self.early) }
         Self.log("Site is up", failure).read().expect(Self.early)
@@ -114,7 +116,7 @@ import Testing
         #expect(table.read().summary?.unknownStatuses?.column == name)
     }
 
-    @Test(arguments: ["mode", "Power Mode", "profile", "firmware"], [("auto", "manual"), ("1", "0")])
+    @Test(.slow, arguments: ["mode", "Power Mode", "profile", "firmware"], [("auto", "manual"), ("1", "0")])
     func `is not unknown because of a column that names a choice`(name: String, values: (String, String)) {
         let reading = Self.table(name, values.0, values.1).read()
         reading.expect(warning: "was not read as a status")

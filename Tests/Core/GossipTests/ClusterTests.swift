@@ -63,7 +63,7 @@ import Testing
         #expect((0..<40).allSatisfy { $0 == 7 || cluster.agents[$0].counter(of: 7)?.isGoodbye == true })
     }
 
-    @Test func `sends no more than it may, and less often instead`() throws {
+    @Test(.slow) func `sends no more than it may, and less often instead`() throws {
         var cluster = try Self.cluster(of: 100, maxBytes: 2000)
         cluster.start(0..<100)
         cluster.run(until: 30 * Self.second)
@@ -72,7 +72,7 @@ import Testing
         #expect(cluster.agents.allSatisfy { $0.interval > 2 * Self.second })
     }
 
-    @Test(arguments: [0, 3, 16]) func `asks other agents about a crash`(confirmations: Int) throws {
+    @Test(.slow, arguments: [0, 3, 16]) func `asks other agents about a crash`(confirmations: Int) throws {
         var cluster = try Self.cluster(of: 12, detectors: 1, confirmations: confirmations)
         cluster.start(0..<12)
         cluster.run(until: 60 * Self.second)
@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    @Test func `spreads its counters over an interval that has grown`() throws {
+    @Test(.slow) func `spreads its counters over an interval that has grown`() throws {
         var cluster = try Self.cluster(of: 100, maxBytes: 1000)
         cluster.start(0..<100)
         cluster.run(until: 20 * Self.second)

@@ -19,7 +19,7 @@ import Testing
         return try GossipCluster(of: size, configuration, detectors: 0, watching: watching, network: network, seed: 1)
     }
 
-    @Test(arguments: historySeeds(20, quickly: 2))
+    @Test(.slow, arguments: historySeeds(20, quickly: 2))
     func `keeps its promises through a random life`(seed: UInt64) throws {
         var life = try GossipLife(seed: seed)
         life.run(steps: 10)
@@ -69,7 +69,9 @@ import Testing
         run(0..<4, seeds: [])
     }
 
-    @Test(arguments: [10, 17, 30]) func `has no isolated agent if pushes leave no bytes for answers`(size: Int) throws {
+    @Test(.slow, arguments: [10, 17, 30]) func `has no isolated agent if pushes leave no bytes for answers`(size: Int)
+        throws
+    {
         var cluster = try Self.cluster(of: size, maxBytes: 1000)
         cluster.start(0..<size)
         let isolated = (1...60).filter { seconds in

@@ -1,5 +1,6 @@
 import PhiAccrual
 import PhiAlertTiming
+import PhiTestSupport
 import Testing
 
 @testable import PhiIncidents
@@ -42,7 +43,9 @@ extension Watch {
     }
 
     /// The promise: a death after a page is in a new incident, and in no earlier one. The converse: deaths before any page share one.
-    @Test(arguments: 0..<200 as Range<UInt64>) func `are one page only if none of them has paged yet`(seed: UInt64) {
+    @Test(.slow, arguments: 0..<200 as Range<UInt64>) func `are one page only if none of them has paged yet`(
+        seed: UInt64
+    ) {
         var random = SplitMix64(seed: seed)
         var watch = watch(of: 40)
         var time = 100.0

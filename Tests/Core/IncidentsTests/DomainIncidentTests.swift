@@ -199,7 +199,7 @@ import Testing
         #expect(watch.opened.map(\.kind) == [.node, .node, .node, .node])
     }
 
-    @Test func `is not made by independent crashes, and a rolling deploy does not blame the old version`() {
+    @Test(.slow) func `is not made by independent crashes, and a rolling deploy does not blame the old version`() {
         let (start, names) = (Watch(datacenter), datacenter.keys.sorted())
         for seed in seeds(1000, quickly: 60) {
             var (watch, random) = (start, SplitMix64(seed: seed))

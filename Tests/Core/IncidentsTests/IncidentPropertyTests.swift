@@ -34,7 +34,7 @@ import Testing
         return watch
     }
 
-    @Test(arguments: [(1 as UInt64, 7), (2, 12), (3, 40)])
+    @Test(.slow, arguments: [(1 as UInt64, 7), (2, 12), (3, 40)])
     func `name a frozen rack once, and a lone crash in time`(seed: UInt64, crashAt: Int) throws {
         let crash = "at \(crashAt)s crash db/db-105"
         let rack = nodes.filter { $0.value["rack"] == "2" }.keys.sorted().map { "at 10s freeze \($0) for=90s" }

@@ -23,7 +23,8 @@ import Testing
         Issue.record("trimming does not end")
     }
 
-    @Test(arguments: [false, true]) func `shrinks to a lower limit, without any event`(isOfSchema6: Bool) throws {
+    @Test(.slow, arguments: [false, true]) func `shrinks to a lower limit, without any event`(isOfSchema6: Bool) throws
+    {
         let scratch = Scratch()
         try {
             let store = try scratch.open(keeping: 10).store

@@ -1,3 +1,4 @@
+import PhiTestSupport
 import PhiTraces
 import Testing
 
@@ -41,7 +42,7 @@ enum LogLayout: CaseIterable {
     }
 
     @Test(
-        arguments: LogLayout.allCases,
+        .slow, arguments: LogLayout.allCases,
         [
             ("heartbeat sent", "heartbeat failed"), ("heartbeat state=up", "heartbeat state=down"),
             ("heartbeat status=200", "heartbeat status=503"),
@@ -57,7 +58,7 @@ enum LogLayout: CaseIterable {
         #expect(log.read().rows.count == 30)
     }
 
-    @Test(arguments: LogLayout.allCases) func `names the word that may be a status`(layout: LogLayout) throws {
+    @Test(.slow, arguments: LogLayout.allCases) func `names the word that may be a status`(layout: LogLayout) throws {
         let log = layout.log { round in
             (1...9).map { "heartbeat to web-\($0) \(Self.outage.contains(round) ? "skipped" : "acknowledged")" }
         }

@@ -129,7 +129,7 @@ extension Reading {
 }
 
 @Suite struct `A log with several kinds of message` {
-    @Test(arguments: seeds(600, quickly: 4))
+    @Test(.slow, arguments: seeds(600, quickly: 4))
     func `gives the true counts, or is refused with a command that does`(seed: UInt64) {
         let log = MixedLog(seed: seed)
         let reading = Reading(log.text)

@@ -70,7 +70,7 @@ private struct VisitedLog {
 }
 
 @Suite struct `The check of the pace` {
-    @Test(arguments: seeds(200, quickly: 8, kept: [30]))
+    @Test(.slow, arguments: seeds(200, quickly: 8, kept: [30]))
     func `lets no visitor pass for a node in silence, and doubts no steady node`(seed: UInt64) throws {
         let log = VisitedLog(seed: seed)
         var reading = Reading(log.text)
