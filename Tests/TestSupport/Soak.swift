@@ -4,7 +4,7 @@ import Testing
 
 /// Tests that take longer than an ordinary test may, or that gain from randomness and repetition. `tools/soak` runs one
 /// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, without its claims
-/// about real time.
+/// about real time. So it skips a soak that has no other claims.
 package enum Soak: String, CaseIterable, Sendable {
     case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 24, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
@@ -18,7 +18,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case faults  // simulates random mixtures of all faults: the same 400 each time, or 20,000 new ones
     case fleet  // kills, cuts, and stops etcd and three detectors that share 60 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
-    case fuzz  // gives each parser mutated inputs: 200 to 2,000, or ten million that coverage guides (see tools/fuzz)
+    case fuzz  // gives each parser mutated inputs: 25 to 250, or ten million that coverage guides (see tools/fuzz)
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
     case handshakes  // attacks each port with valid and invalid keys, 400 or 100,000 times; in full also their cost

@@ -95,7 +95,7 @@ class Runs(RunnerCase):
         self.assertIn("passed: UnitTests/A.swift", self.output(0, tests + WITH_KEYS, "--all"))
 
     def test_the_longest_job_starts_first_and_its_share_chooses_its_lane(self):
-        self.write("Tests/budgets.txt", "5 5 90% ATests\n9 9 90% BTests\n2 2 10% CTests")
+        self.write("Tests/budgets.txt", "20 20 99% ATests\n30 30 99% BTests\n9 9 10% CTests")
         log = self.log(self.output(0, [f"{name}Tests.S/a/A.swift:1:1" for name in "ABC"], "--computing", "1", "--waiting", "9"))
         places = [log.index(text) for text in ("started: CTests", "started: BTests", "passed: BTests", "started: ATests")]
         self.assertEqual(places, sorted(places))

@@ -49,7 +49,7 @@ class Soaks(unittest.TestCase):
             self.assertIn("--no-parallel", soak(name, "--short"))
 
     def test_soaks_take_what_ci_leaves_out(self):
-        self.assertEqual(soak("counts", "--filter", "A"), "--all --filter A\n")
+        self.assertEqual(soak("counts", "--filter", "A"), "--all --processor-limit 36000 --filter A\n")
         self.assertEqual(soak("counts", stream="stderr"), "counted\n")
         for arguments in (["timing"], ["kills"], ["kills", "--short"]):
             self.assertEqual(soak(*arguments, stream="stderr"), "timed\n")

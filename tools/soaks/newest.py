@@ -56,6 +56,7 @@ class Newest:
     def check(self, run: Run, what: str, *arguments: object) -> None:
         """Runs the new Python."""
         variables = {"PHI_PROGRAM": str(self.phi), "PYTHONPATH": str(ROOT / "Sources/Clients/Python"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        variables["PHI_ALL_TESTS"] = "1"
         done = subprocess.run([self.python, *map(str, arguments)], cwd=ROOT, env=plain_environment() | variables, check=False)
         run.expect(done.returncode == 0, what)
 

@@ -10,7 +10,9 @@ from pathlib import Path
 JOB_MARGIN, TOTAL_MARGIN = 1.5, 1.25
 TOTAL = "all jobs"
 # A job that wants the processor for this share of its time belongs in the lanes of the jobs that compute.
-COMPUTING_SHARE = 0.7
+COMPUTING_SHARE = 0.95
+# The share of a job with a smaller budget shows mostly how its programs start.
+COMPUTING_UNITS = 8
 # The unit is the processor time in which the compiler optimises this file.
 UNIT_SOURCE = "".join(f"public struct S{number}: Codable, Hashable {{ var names: [String]; var count: Int? }}\n" for number in range(12))
 
@@ -80,7 +82,10 @@ class Budgets:
         return job in self.rows and self.rows[job].quick is None
 
     def computes(self, job: str) -> bool:
-        return job in self.rows and self.rows[job].busy_share >= COMPUTING_SHARE
+        if job not in self.rows:
+            return False
+        row = self.rows[job]
+        return row.busy_share >= COMPUTING_SHARE and max(row.all, row.quick or 0) >= COMPUTING_UNITS
 
     def length(self, job: str, is_all: bool) -> float:
         """How long a job takes, compared with the others. A new job counts as the longest."""
