@@ -159,9 +159,15 @@ struct StatusReport: Decodable {
 }
 
 extension TestBed {
-    /// Runs `phi status`, and expects exit status 0: no node is suspected.
+    /// Runs `phi status`, and expects exit status 0: no node is suspected. It first lets the detector catch up.
     func status(of detector: RunningDetector) async throws -> StatusReport {
-        let status = try command("status", "--json", at: detector.control)
+        var status = try command("status", "--json", at: detector.control)
+        try await eventually("the detector has caught up") {
+            _ = try await status.exit()
+            guard status.output.joined().contains(#""kind":"overload""#) else { return true }
+            status = try command("status", "--json", at: detector.control)
+            return false
+        }
         #expect(try await status.exit() == 0, "\(status.output) \(status.errors)")
         return try JSONDecoder().decode(StatusReport.self, from: Data(status.output.joined().utf8))
     }
