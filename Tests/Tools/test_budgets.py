@@ -54,9 +54,9 @@ class JobLimits(unittest.TestCase):
             self.assertTrue(is_ended(sound_job(chance) + [(is_busy, int(is_busy), prints) for is_busy in looks]), seed)
 
 
-def table(text):
+def table(text, encoding="utf-8"):
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "budgets.txt").write_bytes(text.encode())
+        Path(folder, "budgets.txt").write_bytes(text.encode(encoding))
         return Budgets(Path(folder, "budgets.txt"))
 
 
@@ -74,6 +74,10 @@ class Table(unittest.TestCase):
 
     def test_it_reads_as_editors_save_it(self):
         self.assertEqual(table("\ufeff# a\r\n\r\n-\t2 50% a job \r\n").rows, table("- 2 50% a job").rows)
+
+    def test_another_encoding_is_named(self):
+        with self.assertRaisesRegex(BudgetError, "not UTF-8"):
+            table("- 2 50% a job", encoding="utf-16")
 
     def test_a_wrong_row_is_named(self):
         for text in ("1 2 a", "1 many 50% a job", "1 2 50%", "1 2 3% a\n1 2 3% a"):

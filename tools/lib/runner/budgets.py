@@ -62,7 +62,11 @@ class Budgets:
         self.path = path
         self.heading: list[str] = []
         self.rows: dict[str, Row] = {}
-        for number, line in enumerate(path.read_text(encoding="utf-8-sig").splitlines(), 1):
+        try:
+            text = path.read_text(encoding="utf-8-sig")
+        except UnicodeDecodeError:
+            raise BudgetError(f"{path.name} is not UTF-8: save it as UTF-8") from None
+        for number, line in enumerate(text.splitlines(), 1):
             if line.startswith("#"):
                 self.heading.append(line)
             elif line.strip():
