@@ -8,7 +8,7 @@ import Testing
 
 /// Files can contain anything. A comparison must still end with finite numbers.
 @Suite struct `A comparison on an edge-case trace` {
-    @Test(.slow, arguments: cases(EdgeCaseTrace.allCases, quicklyOneIn: 3)) func `ends with finite numbers`(
+    @Test(.slow, arguments: EdgeCaseTrace.allCases) func `ends with finite numbers`(
         trace: EdgeCaseTrace
     ) throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("phi-\(UUID().uuidString).csv").path

@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test(.slow, arguments: kinds, withSlow(0..<8 as Range<UInt64>, quickly: 2..<4))
+    @Test(.slow, arguments: kinds, 0..<8 as Range<UInt64>)
     func `sends what is firing first and within ten seconds of a return, whatever has piled up`(
         kind: Receiver.Kind, seed: UInt64
     ) throws {
@@ -81,7 +81,7 @@ import Testing
         #expect(bench.state.pending == refused.count && bench.state.failure == "status 500")
     }
 
-    @Test(.slow, arguments: withSlow(kinds, quickly: [kinds[0]]), failures)
+    @Test(.slow, arguments: kinds, failures)
     func `tries a receiver that is away at a modest rate`(
         kind: Receiver.Kind, failure: Outcome
     ) {

@@ -157,7 +157,7 @@ private struct Coverage {
         }
     }
 
-    @Test(.slow, arguments: withSlow([(100_000, 1)], quickly: []) + [(6000, 3)])
+    @Test(.slow, arguments: [(100_000, 1), (6000, 3)])
     func `are few and small with many nodes and label values`(count: Int, every: Int) throws {
         var watch = Watch([:])
         let nodes = try (0..<count).map { try NodeIdentity(group: "g", name: "n\($0)") }

@@ -79,7 +79,7 @@ import Testing
         expectAlike(try WatchedLife(past + present), try WatchedLife(present))
     }
 
-    @Test(.slow, arguments: cases(Spread.allCases, quicklyOneIn: 3), Spread.allCases) func `after a change of spread`(
+    @Test(.slow, arguments: Spread.allCases, Spread.allCases) func `after a change of spread`(
         from: Spread, to: Spread
     ) throws {
         var draw = LifeGenerator(seed: 1)

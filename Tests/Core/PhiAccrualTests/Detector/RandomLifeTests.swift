@@ -20,7 +20,7 @@ import Testing
         emitted.sorted { a, b in (instant(a), "\(a)") < (instant(b), "\(b)") }
     }
 
-    @Test(.slow, arguments: cases(0..<24 as Range<UInt64>, quicklyOneIn: 5))
+    @Test(.slow, arguments: 0..<24 as Range<UInt64>)
     func `a detector emits what a naive one emits`(
         seed: UInt64
     ) {

@@ -30,7 +30,7 @@ import Testing
         var at: Int64
     }
 
-    @Test(.slow, arguments: cases(scenarios, quicklyOneIn: 2)) func `in its main scenarios`(scenario: String) throws {
+    @Test(.slow, arguments: scenarios) func `in its main scenarios`(scenario: String) throws {
         let simulation = Simulation(try Scenario(parsing: Self.head + scenario, file: "scenario"), seed: 1)
         let simulated = try simulatedChanges(in: simulation).sorted { $0.words < $1.words }
         let live = try liveChanges(in: simulation).sorted { $0.words < $1.words }
