@@ -7,6 +7,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 HERE = Path(__file__).resolve().parent
 WITH_KEYS = [f"SystemTests.S/passes/{name}Tests.swift:1:1" for name in ("LifeOfNodes", "Relay", "History", "StatusCommand", "LiveControl", "Gossip")]
@@ -21,6 +22,11 @@ class RunnerCase(unittest.TestCase):
         folder = tempfile.TemporaryDirectory(dir="/var/tmp")
         self.addCleanup(folder.cleanup)
         self.root = Path(folder.name)
+        # In CI, tools/test starts these tests. Its settings are not meant for the copy.
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
+        environment = mock.patch.dict(os.environ, inherited, clear=True)
+        environment.start()
+        self.addCleanup(environment.stop)
         shutil.copytree(HERE.parents[1] / "tools/lib", self.root / "tools/lib")
         for name in ("swift", "test", "debug-flags.txt"):
             shutil.copy(HERE.parents[1] / "tools" / name, self.root / "tools")
