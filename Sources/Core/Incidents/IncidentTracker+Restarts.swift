@@ -64,6 +64,15 @@ extension IncidentTracker {
         troubles.fleet.stops.judgedUntil = saved.lastEventTime ?? .distantPast
     }
 
+    /// A node may have recovered and failed again after the last event that the tracker has got. Its saved reason is then outdated.
+    mutating func adoptReason(ofMissed verdict: NodeVerdict, at now: Instant) {
+        guard verdict.verdict == .suspected, verdict.cause != Evidence.Cause.restored.rawValue,
+            let reason = verdict.failure, let lastEventTime, verdict.suspectedAt > lastEventTime,
+            let slot = troubles.fleet.slots[verdict.node]
+        else { return }
+        troubles.fleet.change(slot, at: now) { $0.failure = reason }
+    }
+
     private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {
         let incident = open.incident
         let series = Flapping(failures: open.failures, longestPhase: open.longestPhase, isFailing: true, at: moment.now)

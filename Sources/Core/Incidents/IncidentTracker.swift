@@ -241,6 +241,7 @@ package struct IncidentTracker: Sendable {
         for verdict in snapshot.verdicts(snapshot.firstLevel) {
             if newLevel != snapshot.firstLevel { troubles.follow(firstLevel: verdict, at: now) }
             guard verdict.verdict != .new else { continue }
+            adoptReason(ofMissed: verdict, at: now)
             if newLevel == snapshot.firstLevel {
                 troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
             } else if countsBesideLaterLevel(verdict) {

@@ -10,7 +10,7 @@ import Testing
 /// The promise: what an answer, an alert, or an event has shown is still there after a kill. The converse: a restart shows nothing
 /// that an event has overtaken, and tells no one the same thing again.
 @Suite struct `Whatever a detector has shown` {
-    @Test(arguments: historySeeds(300, quickly: withSlow(16, quickly: 3)))
+    @Test(arguments: historySeeds(300, quickly: withSlow(16, quickly: 3), kept: [26, 39]))
     func `is there after a kill`(seed: UInt64) throws {
         try KilledSite(seed: seed, detectors: 1).play()
     }
@@ -264,7 +264,10 @@ private final class KilledSite {
             expect("error", in: failure, of: node, isAsNewAs: text)
             for open in present.incidents
             where open.kind == .node && open.node == node.identity.name && open.ended == nil {
-                for word in ["error", "output", "version"] { expect(word, in: open.text, of: node, isAsNewAs: text) }
+                // An open alert follows the runs of a job. Of another node, it keeps the reason of the suspicion.
+                let reasons = node.kind == .job ? text : EventMessage.transition(last).text
+                expect("error", in: open.text, of: node, isAsNewAs: reasons)
+                for word in ["output", "version"] { expect(word, in: open.text, of: node, isAsNewAs: text) }
             }
         }
     }

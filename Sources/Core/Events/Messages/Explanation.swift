@@ -204,7 +204,7 @@ package enum Explanation {
     }
 
     static let ofLateClosing = "The node was suspected for its silence, and now its connection has closed."
-    static let ofLateFailure = "The node was suspected for its silence, and now its failure was reported."
+    static let ofLateFailure = "The node was suspected already, and now a failure was reported."
     static let ofHeardAgain =
         "The node is heard again. It stays suspected until enough heartbeats have arrived in time."
 

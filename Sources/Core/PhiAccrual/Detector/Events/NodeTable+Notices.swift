@@ -33,6 +33,13 @@ extension NodeTable {
         return wasHeard || suspicions.cause(atLevel: 0) == .timeout
     }
 
+    /// Whether the node is suspected, and a report of its failure would cause no further event.
+    func isFailurePublished(_ slot: Int) -> Bool {
+        let node = self[slot]
+        guard node.state.isSuspected(atLevel: 0), !node.isJob, !node.isPaused, !isHeardAgain(slot) else { return false }
+        return !lacksEvidence(slot) || coldStates[slot].emitted.contains(.failureReported)
+    }
+
     /// Emits the notice `connection-closed`, if the node's connection has closed in its present silence and that is evidence.
     mutating func emitClosing(_ slot: Int, clocks: SilenceClocks, at now: Instant, into events: inout [Event]) {
         guard let grace = ClosingEvidence.graceLeft(slot, in: self, clocks: clocks, at: now) else { return }

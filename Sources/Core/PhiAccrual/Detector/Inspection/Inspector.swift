@@ -11,6 +11,11 @@ package struct Inspector {
         nodes.slot(of: key).map { status(ofSlot: $0, at: now) }
     }
 
+    /// Whether the node is suspected, and a report of its failure would cause no further event.
+    package func isFailurePublished(of key: NodeKey) -> Bool {
+        nodes.slot(of: key).map(nodes.isFailurePublished) ?? false
+    }
+
     /// The timeouts at a level of the nodes in at most `limit` slots from `cursor` on, each with the origin of the node's policy, and the
     /// next cursor; nil after the last slot.
     package func timeouts(
