@@ -51,3 +51,17 @@ struct FailureReasons: Sendable {
         return texts
     }
 }
+
+extension FailureReason {
+    /// Only events outlast a restart, so a suspected program that gives another reason gets a notice. A prober repeats its reasons.
+    func apply(to fleet: inout WatchedFleet, at now: Instant) {
+        let key = NodeKey(of: node)
+        if target == nil, !isAboutGoodbye, fleet.detector.inspector.isFailurePublished(of: key),
+            let status = fleet.detector.status(of: key, at: now), text != fleet.failure(of: status)
+        {
+            let labels = fleet.labels[node]
+            fleet.report(.failureReported(reason: text), of: node, labels: labels)
+        }
+        fleet.note(self, at: now)
+    }
+}

@@ -207,17 +207,6 @@ struct WatchedFleet: ~Copyable {
         addresses.note(peer, of: node, in: recorded.detector)
     }
 
-    /// Only events outlast a restart, so a suspected program that gives another reason gets a notice. A prober repeats its reasons.
-    mutating func receive(_ reason: FailureReason, at now: Instant) {
-        let key = NodeKey(of: reason.node)
-        if reason.target == nil, !reason.isAboutGoodbye, detector.inspector.isFailurePublished(of: key),
-            reason.text != detector.status(of: key, at: now).flatMap({ failure(of: $0) })
-        {
-            report(.failureReported(reason: reason.text), of: reason.node, labels: labels[reason.node])
-        }
-        note(reason, at: now)
-    }
-
     mutating func note(_ reason: FailureReason, at now: Instant) {
         failures.note(reason, at: now, nodeCount: recorded.detector.nodeCount) {
             recorded.detector.knows(NodeKey(of: $0))

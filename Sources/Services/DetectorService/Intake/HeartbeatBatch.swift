@@ -69,7 +69,7 @@ struct HeartbeatBatch {
             let changed = announced.beforeHeartbeats { fleet.detector.sender(of: $0) }
             announce(changed, to: &fleet, at: now)
         }
-        for reason in reasons { fleet.receive(reason, at: now) }
+        for reason in reasons { reason.apply(to: &fleet, at: now) }
         reasons.removeAll()
         if exchange(&hasNamelessPings, with: false) {
             for input in DetectorInput.separatingPings(in: heartbeats, at: now) { fleet.apply(input) }

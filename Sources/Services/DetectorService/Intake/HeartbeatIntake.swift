@@ -257,7 +257,7 @@ struct HeartbeatIntake: ~Copyable {
             if present.heartbeats.contains(where: { $0.key == frame.node.key }) {
                 present.append(reason)
             } else {
-                fleet.receive(reason, at: surroundings.now)
+                reason.apply(to: &fleet, at: surroundings.now)
             }
         }
         return true
