@@ -59,7 +59,7 @@ def arrivals(run):
     answer = detector.get("node", node="g/a")
     times = [arrival["at"] for arrival in answer["arrivals"]]
     assert times == sorted(times) and len(times) == sum(part["observed"] for part in answer["histogram"]) == 3, answer
-    assert detector.get("overview")["mistakes"]["count"] == 3
+    until("the count, which may be a second old", lambda: detector.get("overview")["mistakes"]["count"] == 3)
     if JUDGES_REAL_TIME:  # A silence in which the detector was paused counts as an outage.
         assert answer["arrivals"][-1]["mistake"], answer
     status, answer = detector.post("what-if", policy="phi=-7")
